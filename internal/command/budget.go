@@ -11,9 +11,8 @@ import (
 
 // meter charges one command's memory use to its budget. Its methods take the Ctx that contains it.
 type meter struct {
-	budget     budget.Budget
-	replyStart int // offset of this command's reply in W.Buf
-	charged    int // bytes of W.Buf already charged by ChargeReply
+	budget  budget.Budget
+	charged int // bytes of W.Buf already charged by ChargeReply
 }
 
 const (
@@ -29,7 +28,7 @@ const (
 func budgeted(handler Handler) Handler {
 	return func(c *Ctx) error {
 		m := &c.meter
-		*m = meter{replyStart: c.W.Mark()}
+		*m, c.ReplyStart = meter{}, c.W.Mark()
 		if !c.Replayed() {
 			m.open(c)
 		}
@@ -40,16 +39,14 @@ func budgeted(handler Handler) Handler {
 			defer earlier.waiter.Leave()
 		}
 		defer m.budget.Close()
-		if !m.chargeScriptArguments(c) {
-			return m.budget.Err()
-		}
 		err := handler(c)
 		if wait := m.waitForMemory(c, earlier, err); wait != nil {
-			m.truncateReply(c, m.replyStart)
+			m.truncateReply(c, c.ReplyStart)
 			return wait
 		}
+		c.Outcome.Starved = m.budget.Err() == budget.ErrMemory // also if only some items have failed
 		if err != nil && err == m.budget.Err() {
-			m.truncateReply(c, m.replyStart)
+			m.truncateReply(c, c.ReplyStart)
 		} else {
 			m.truncateReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
 		}
@@ -64,19 +61,6 @@ func (m *meter) open(c *Ctx) {
 	if c.Spec.Is(ReadOnly) && c.mayStartAgain() {
 		m.budget.SetStanding(budget.MayWait)
 	}
-}
-
-// chargeScriptArguments charges the arguments of a script's write as new data, and reports whether it
-// may run. A client's request is in memory already, but a script can store one value again and again.
-func (m *meter) chargeScriptArguments(c *Ctx) bool {
-	if c.Origin != FromScript || !c.Spec.Is(DenyOOM) {
-		return true
-	}
-	size := 0
-	for _, arg := range c.Argv {
-		size += len(arg)
-	}
-	return m.budget.Keep(size)
 }
 
 // memoryWait is the Wait.Job of a request that waits for memory. The handler never sees it.
@@ -177,7 +161,7 @@ func (c *Ctx) ChargeReply(more int) bool {
 	if c.W.Overflowed {
 		m.budget.Deny()
 	}
-	if size <= m.charged || size-m.replyStart <= smallReply {
+	if size <= m.charged || size-c.ReplyStart <= smallReply {
 		return !m.budget.Spent()
 	}
 	var granted bool

@@ -126,10 +126,13 @@ type Ctx struct {
 	Batch    *budget.Tally // the data that the running transaction or script has added; nil outside of those
 	Resumed  *Wait         // what the command waited for, if it is running again
 	Outcome  Outcome
+	// ReplyStart is the offset in W.Buf at which the command's reply begins.
+	ReplyStart int
 
-	meter      meter
-	optimistic optimisticRead
-	resumedAt  keyspace.Stats // Tx.Stats at the last Resume
+	repliesFirst bool // the handler is within ReplyFirst
+	meter        meter
+	optimistic   optimisticRead
+	resumedAt    keyspace.Stats // Tx.Stats at the last Resume
 }
 
 // Nested reports whether the command is part of a transaction, a script or a replay.
@@ -176,7 +179,7 @@ func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, 
 // decode is the end of Read for a compressed value.
 func (c *Ctx) decode(o value.Object) (_ value.Object, ok bool, err error) {
 	if copied := c.Tx.DecodedBytes(); copied > budget.FreeBytes {
-		if err := c.CheckRoom(copied); err != nil {
+		if err := CheckRoom(c, copied); err != nil {
 			return o, false, err
 		}
 	}
@@ -246,5 +249,5 @@ func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
 	o := &c.Outcome
 	o.Effects.Reset()
-	o.Wait, o.Secrets, o.Published = nil, 0, false
+	o.Wait, o.Secrets, o.Published, o.Starved = nil, 0, false, false
 }

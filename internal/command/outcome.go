@@ -19,6 +19,8 @@ type Outcome struct {
 	// Published is set if the effects must be replicated even though no data has changed. If there are no effects, it
 	// makes the client's WAIT cover everything propagated so far.
 	Published bool
+	// Starved is set if the command, or a part of it, has failed for lack of memory. A refusal by maxmemory is not meant.
+	Starved bool
 }
 
 // Unfinished reports whether the command is waiting and must not be counted in the command statistics until the wait
@@ -59,9 +61,6 @@ func (e *Effects) Merge(part *Effects, argv [][]byte) {
 
 // Count is the number of commands that replace the command line.
 func (e *Effects) Count() int { return e.count }
-
-// Len returns the length in bytes of the effects that have been added.
-func (e *Effects) Len() int { return e.encoded.Len() }
 
 // None reports whether the handler has suppressed its command line and left nothing else to propagate.
 func (e *Effects) None() bool { return e.replaced && e.encoded.Empty() }

@@ -275,7 +275,7 @@ func (b *blockedClients) load(cmd *blockedCommand) *command.Ctx {
 	b.frame.begin(cmd.session, cmd.spec, cmd.argv)
 	c := &b.frame.ctx
 	c.Keys, c.Resumed, c.Outcome.Secrets = cmd.keys, cmd.request.Wait, cmd.secrets
-	c.W.Buf, c.W.Proto3 = nil, cmd.proto3
+	c.W.Buf, c.W.Limit, c.W.Proto3 = nil, 0, cmd.proto3
 	return c
 }
 

@@ -63,26 +63,35 @@ func (f *frame) trim() {
 // Ctx.Outcome says what the command did, and the caller commits that.
 func (w *worker) runCommand(f *frame) { w.runHandler(f, f.ctx.Spec.Run) }
 
+// errReplyLost is for a script that has written. Only a quorum group can take that back.
 const errReplyLost = command.ReplyError(
-	"ERR The command has taken effect, but its reply needs more memory than the server can spare")
+	"ERR The script has taken effect, but its reply needs more memory than the server can spare")
 
-// refuseReply drops a reply that began at offset mark and did not fit into memory. It returns the error to send.
-func (w *worker) refuseReply(f *frame, mark int) error {
+// refuseReply drops a reply that did not fit into memory. It returns the error to send.
+func (w *worker) refuseReply(f *frame) error {
 	c := &f.ctx
 	err := budget.ErrMemory
-	if c.Tx.Changes() > 0 {
+	if c.Spec.RunsScript() && c.Tx.Changes() > 0 {
 		err = errReplyLost
 	}
-	err = w.abandonReply(f, mark, err)
+	err = w.abandonReply(f, c.ReplyStart, err)
 	if c.W == &w.output.writer {
 		bigbuf.Discard(c.W.Buf[len(c.W.Buf):cap(c.W.Buf)]) // the loop knows only of the remaining length
-		// The low limit below must not apply to other requests, so they wait for the next tick.
-		w.output.spendBudget()
 	}
-	// The error and a few short replies need not ask. With more, every other reply of a transaction would get through.
-	const shortReplies = 1 << 10
-	c.W.Overflowed, c.W.Limit = false, len(c.W.Buf)+shortReplies
+	// With a higher limit, every other reply of a transaction would get through.
+	c.W.Overflowed, c.W.Limit, c.Outcome.Starved = false, len(c.W.Buf)+command.ShortReply, true
 	return err
+}
+
+// mayGrowOnHeap implements resp.Writer.MayGrow for a frame with a buffer of its own. That lies on the Go heap, and is
+// copied once more: to a script's values, or to the connection of a blocked client.
+func (f *frame) mayGrowOnHeap(size int) bool {
+	c, limit := &f.ctx, size+size/4+tickBudget
+	if size > tickBudget && !command.OwesReply(c, size) && command.CheckRoom(c, 2*limit-len(c.W.Buf)) != nil {
+		return false
+	}
+	c.W.Limit = limit
+	return true
 }
 
 // runHandler is like runCommand, but calls the given handler, such as the continuation in command.Wait.Then.
@@ -102,16 +111,16 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		wantedValues = c.Tx.Cold().Want(c.Spec.NeedsValues(c.Argv))
 	}
 	var err error
-	mark := len(c.W.Buf)
+	c.ReplyStart = len(c.W.Buf)
 	if containable(c.Spec) {
 		err = w.invokeContained(f, handler)
 	} else {
 		err = f.invoke(handler)
 	}
 	f.endSection()
-	c.EndReservation()
+	command.EndReservation(c)
 	if c.W.Overflowed {
-		refusal := w.refuseReply(f, mark)
+		refusal := w.refuseReply(f)
 		if command.WaitOf(err) == nil { // a request that waits has to restart, since it is in a queue
 			err = refusal
 		}
@@ -143,6 +152,7 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		return
 	}
 	w.stats.Failed(c.Spec, err)
+	c.Outcome.Starved = c.Outcome.Starved || errors.Is(err, budget.ErrMemory)
 	if !errors.Is(err, command.ErrNoReply) {
 		c.W.Error(err.Error())
 	}

@@ -133,7 +133,7 @@ func (f *frame) invoke(handler command.Handler) error {
 		}
 		// A script need not declare its keys to admitValues, and what it recalls stays in memory until it ends.
 		if c.Origin == command.FromScript {
-			if err := c.CheckRoom(int(c.Tx.Cold().CopiedBytes())); err != nil {
+			if err := command.CheckRoom(c, int(c.Tx.Cold().CopiedBytes())); err != nil {
 				return err
 			}
 		}

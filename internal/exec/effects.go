@@ -143,12 +143,12 @@ func (ew *effectWriter) pending() bool {
 	return ew.unit.Count() > 0 || ew.script != nil && ew.script.Count() > 0
 }
 
-// pendingBytes returns the length of the running transaction's or script's effects that are not in the feed yet.
-func (ew *effectWriter) pendingBytes() int {
-	if ew.script == nil {
-		return ew.unit.Len()
+// copyOf returns the memory that effects of size bytes take.
+func (ew *effectWriter) copyOf(size int) int {
+	if !ew.enabled() {
+		return 0
 	}
-	return ew.unit.Len() + ew.script.Len()
+	return size
 }
 
 // beginTransaction collects all effects until endTransaction.

@@ -26,7 +26,8 @@ type multiExecutor struct {
 
 	keys      command.KeyFinder
 	valueKeys []keyspace.Key
-	spare     *session.Queue // the last transaction's queue, for reuse; may be nil
+	spare     *session.Queue  // the last transaction's queue, for reuse; may be nil
+	unseen    keyspace.Hashes // the keys that the running transaction has failed to read for lack of memory
 }
 
 // Handlers returns the handlers of MULTI, EXEC, DISCARD, WATCH and UNWATCH.
@@ -80,12 +81,16 @@ func (x *multiExecutor) refused(s *session.Session, spec *command.Spec, err erro
 		if _, ok := err.(command.RouteError); ok {
 			return err
 		}
-		return command.ReplyError("EXECABORT Transaction discarded because of: " +
-			strings.TrimPrefix(err.Error(), "ERR "))
+		return errDiscarded(err)
 	case s.Is(session.InMulti):
 		s.Multi.Queue.Abort()
 	}
 	return err
+}
+
+func errDiscarded(cause error) error {
+	text := strings.TrimPrefix(cause.Error(), "ERR ")
+	return command.ReplyError("EXECABORT Transaction discarded because of: " + text)
 }
 
 func (x *multiExecutor) discard(c *command.Ctx, s *session.Session) error {

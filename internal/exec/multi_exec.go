@@ -1,11 +1,14 @@
 package exec
 
 import (
+	"slices"
+
 	"sigrun/internal/acl"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -114,7 +117,7 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 		runs, err = conditionsHold(c)
 	}
 	if runs && q.Flags&command.DenyOOM != 0 {
-		err = c.CheckRoom(copiesOfWrite * q.Bytes())
+		err = command.CheckRoom(c, q.Bytes()+q.Overhead()+x.w.effects.copyOf(q.Bytes()))
 	}
 	if err != nil {
 		return x.refused(s, c.Spec, err) // safe with partitions locked: no watches are left to end
@@ -123,26 +126,36 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 		// Others must not see half of a change to the server, such as a new role before Sentinel's CLIENT KILL.
 		x.w.turn.forbidPreemption()
 	}
-	if runs {
-		x.runAll(s, q.Commands)
-	} else {
+	db := s.DB
+	if !runs {
 		c.W.NullArray()
+	} else if !x.runAll(s, q) {
+		s.DB = db
+		return x.w.abandonReply(&x.w.frame, c.ReplyStart, x.refused(s, c.Spec, budget.ErrMemory))
 	}
 	x.leaveMulti(s)
 	return nil
 }
 
-func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
+// runAll runs the queued commands. If one lacks memory in a transaction that writes, runAll stops and returns false
+// wherever nothing of the transaction then remains: before its first effect, and in a quorum group.
+func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finished bool) {
 	outer, c, source := x.w.turn.command, &x.frame.ctx, x.w.turn.clock
 	c.Batch.Reset()
 	x.w.turn.command = c
 	x.w.effects.beginTransaction()
-	c.W.Array(len(commands))
-	began := source.Mono()
-	for _, q := range commands {
+	c.W.Array(len(queue.Commands))
+	began, acted, writes := source.Mono(), false, queue.Flags&(command.Write|command.MayReplicate) != 0
+	finished = true
+	for _, q := range queue.Commands {
 		earlierReplies := x.w.output.size()
 		if !x.run(s, q) {
 			continue
+		}
+		acted = acted || hasActed(c)
+		if c.Outcome.Starved && writes && (!acted || x.w.effects.inGroup()) {
+			finished = false
+			break
 		}
 		now := source.Mono()
 		x.w.stats.Finished(c, s, now.Sub(began))
@@ -154,9 +167,19 @@ func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
 		// The time during which others had the worker lock does not count for the next command.
 		began = max(now, x.w.turn.since)
 	}
+	if !finished && acted {
+		x.w.takeBack(s, errDiscarded(budget.ErrMemory), "a transaction that has written ran out of memory")
+	}
 	x.w.effects.endTransaction(s)
-	x.w.turn.command = outer
+	x.w.turn.command, x.unseen = outer, nil
 	x.frame.trim()
+	return finished
+}
+
+// hasActed reports whether the command that has just run has changed data, its connection or the server.
+func hasActed(c *command.Ctx) bool {
+	return c.Outcome.Changes > 0 || c.Outcome.Published || c.Spec.Is(command.PubSub) ||
+		c.Spec.Is(command.NoScript) && !c.Spec.UsesData()
 }
 
 // run runs one queued command. It returns false if the user may no longer run it.
@@ -174,7 +197,10 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	x.frame.findKeys()
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
-	x.w.runCommand(x.frame)
+	x.w.runHandler(x.frame, x.handlerFor(c))
+	if c.Outcome.Starved && c.Spec.Is(command.ReadOnly) {
+		x.noteUnseen(c.Keys)
+	}
 	if x.w.stats.Auditing() {
 		x.w.stats.Audit(c, s, c.W.Buf[start:])
 	}
@@ -184,6 +210,25 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	x.w.effects.commit(c, s)
 	x.w.messages.monitor.ran(c, s)
 	return true
+}
+
+// noteUnseen records the keys of a read whose reply was refused.
+func (x *multiExecutor) noteUnseen(keys []keyspace.Key) {
+	if x.unseen == nil {
+		x.unseen = keyspace.Hashes{}
+	}
+	for _, k := range keys {
+		x.unseen[k.Hash] = true
+	}
+}
+
+// handlerFor refuses a write to a key that the transaction has failed to read, as DEL after LRANGE.
+func (x *multiExecutor) handlerFor(c *command.Ctx) command.Handler {
+	isUnseen := func(k keyspace.Key) bool { return x.unseen[k.Hash] }
+	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) && slices.ContainsFunc(c.Keys, isUnseen) {
+		return func(*command.Ctx) error { return budget.ErrMemory }
+	}
+	return c.Spec.Run
 }
 
 // hasMalformedConditions reports whether EXEC has arguments that are not valid conditions. Each condition has a key,

@@ -67,15 +67,16 @@ func (o *output) startBudget() {
 // no memory. A tick's output then still fits into what a loop writes to a socket in one turn.
 func (o *output) chargeShared(n int) { o.budgetEnd -= n / 3 }
 
-// spendBudget makes the tick end after the running request.
-func (o *output) spendBudget() { o.budgetEnd = 0 }
-
 // mayGrow implements resp.Writer.MayGrow. The buffer grows in place, so only the next step has to fit. A primary or an
 // AOF gets no replies, and must not be refused anything.
 func (o *output) mayGrow(size int) bool {
-	limit := size + tickBudget
-	if o.w.turn.command.CheckRoom(limit-len(o.writer.Buf)) != nil {
-		return false
+	c, limit := o.w.turn.command, size+tickBudget
+	if command.CheckRoom(c, limit-len(o.writer.Buf)) != nil {
+		o.budgetEnd = 0 // the low limit must not apply to other requests, so they wait for the next tick
+		if !command.OwesReply(c, size) {
+			return false
+		}
+		limit = size + command.ShortReply
 	}
 	o.writer.Limit = limit
 	return true

@@ -90,9 +90,9 @@ func shareString(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
 	return bigbuf.Pin(c.Tx.Keyspace().Space(), b)
 }
 
-// plainTransaction reports whether s runs a transaction that only reads and writes its keys. Any other transaction may
-// mute the reply, put messages before it, or yield in a script.
+// plainTransaction reports whether s runs a transaction that only reads its keys. Any other transaction may mute the
+// reply, put messages before it, yield in a script, or be aborted for lack of memory.
 func plainTransaction(s *session.Session) bool {
 	q := s.Multi.Queue
-	return q != nil && !q.Control && !q.AllPartitions && !q.LinkedKeys
+	return q != nil && !q.Control && !q.AllPartitions && q.Flags&command.Write == 0
 }

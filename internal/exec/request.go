@@ -28,7 +28,7 @@ func (w *worker) process(r *request) {
 	}
 	err = w.admission.Admit(s, spec, argv, err)
 	if size := r.end - r.start; err == nil && size > largeInput {
-		err = w.frame.ctx.CheckRoom(w.copiedBytes(spec, argv, size))
+		err = command.CheckRoom(&w.frame.ctx, w.copiedBytes(spec, argv, size))
 	}
 	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
 	queued := err == nil && s.Queues(spec)
@@ -49,9 +49,6 @@ func (w *worker) process(r *request) {
 	w.messages.afterRequest(s, spec)
 }
 
-// copiesOfWrite is how often the arguments of a write are copied: to the keyspace and to the feed.
-const copiesOfWrite = 2
-
 // copiedBytes estimates the memory that running a request of size bytes takes.
 func (w *worker) copiedBytes(spec *command.Spec, argv [][]byte, size int) int {
 	mayKeepNames := spec.Is(command.Blocking) || !spec.Any(command.ReadOnly|command.Write|command.MayReplicate)
@@ -61,12 +58,8 @@ func (w *worker) copiedBytes(spec *command.Spec, argv [][]byte, size int) int {
 	if !spec.Any(command.DenyOOM | command.MayReplicate) {
 		return 0
 	}
-	// The feed can share one large value, but not on a group's followers. They cannot refuse, so their leader has to.
-	if w.effects.inGroup() {
-		return copiesOfWrite * size
-	}
 	longest := slices.MaxFunc(argv, func(a, b []byte) int { return len(a) - len(b) })
-	return copiesOfWrite*size - len(longest)
+	return size + w.effects.copyOf(size-len(longest)) // the feed shares one large value
 }
 
 // waitOrRefuse handles a request that did not run. If err is a wait, the request restarts after it. Otherwise err

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/sandbox"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 )
 
 // This file runs the commands that a script calls. It knows nothing of Lua: package script passes in command lines and
@@ -33,6 +34,7 @@ type Script struct {
 	changes   int
 	noEffects bool
 	busy      bool
+	starved   bool // see Starved
 	killState atomic.Int32
 }
 
@@ -95,7 +97,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	if sc.busy {
 		sc.w.turn.unfreezeMicros() // a slow script may be waiting for the clock
 	}
-	if sc.Killed() || sc.w.engine.State.ScriptsMustEnd() {
+	if sc.Killed() || sc.starved || sc.w.engine.State.ScriptsMustEnd() {
 		return nil, errScriptKilled
 	}
 	spec, err := sc.admit(argv)
@@ -114,6 +116,9 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	out := sc.frame.ctx.W
 	out.Buf = out.Buf[:0]
 	sc.run(spec, argv)
+	if sc.frame.ctx.Outcome.Starved && sc.starve() {
+		return nil, budget.ErrMemory
+	}
 	if sc.w.messages.publisher.Postponed() >= maxPostponed {
 		sc.w.messages.sendEarly() // an endless script must not fill the memory with messages
 	}
@@ -147,33 +152,33 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	if err := checkLocked(&sc.frame.ctx); err != nil {
 		return spec, err
 	}
-	if err == nil && spec.Any(command.DenyOOM|command.MayAddData) {
-		err = sc.checkRoom(argv)
+	if err == nil && spec.Is(command.Write) {
+		err = sc.checkRoom(spec, argv)
 	}
 	return spec, sc.w.admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
 }
 
 // checkRoom refuses a write that would break the container's limit. As in Valkey, maxmemory does not stop a script that
 // has written. But an error in the middle of a script is better than the end of the server.
-func (sc *Script) checkRoom(argv [][]byte) error {
-	// Many scripts can fill the container, although each writes too little to ask for room.
-	if sc.w.admission.OutOfMemory() && !sc.outer.Replayed() && sc.w.NoRoom() {
+func (sc *Script) checkRoom(spec *command.Spec, argv [][]byte) error {
+	// Many scripts can fill the container, although each writes too little to ask for room. Even a first write that
+	// only deletes is refused, since the script may be moving the data.
+	if !sc.Wrote() && sc.w.admission.OutOfMemory() && !sc.outer.Replayed() && sc.w.NoRoom() {
 		return command.ErrOOM
 	}
 	size := 0
 	for _, arg := range argv {
 		size += len(arg) + session.ArgOverhead
 	}
-	needed := copiesOfWrite * size
-	// A group's followers cannot refuse the script, and copy its effects twice more than the leader. Asking for that
-	// much costs a measurement, so it waits until the last measurement suggests a refusal.
-	if sc.w.effects.inGroup() {
-		onFollowers := copiesOfWrite * sc.w.effects.pendingBytes()
-		if int64(onFollowers) > sc.w.engine.Limiter.Room() {
-			needed += onFollowers
-		}
+	needed := sc.w.effects.copyOf(size)
+	if spec.Any(command.DenyOOM | command.MayAddData) {
+		needed += size
 	}
-	return sc.frame.ctx.CheckRoom(needed)
+	err := command.CheckRoom(&sc.frame.ctx, needed)
+	if err != nil {
+		sc.starve()
+	}
+	return err
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
@@ -230,14 +235,11 @@ func (sc *Script) Propagate(toAOF, toReplicas bool) {
 }
 
 // mayGrow implements resp.Writer.MayGrow. A reply beyond lua-memory-limit is refused, because the script could not hold
-// it anyway. The buffer lies on the Go heap, where growing means copying all of it.
+// it anyway.
 func (sc *Script) mayGrow(size int) bool {
-	limit, luaLimit := size+size/4+tickBudget, sc.w.engine.Config.Int(config.LuaMemoryLimit)
-	if luaLimit > 0 && int64(size) > luaLimit || size > tickBudget && sc.frame.ctx.CheckRoom(limit) != nil {
-		return false
-	}
-	sc.frame.ctx.W.Limit = limit
-	return true
+	luaLimit := sc.w.engine.Config.Int(config.LuaMemoryLimit)
+	tooLong := luaLimit > 0 && int64(size) > luaLimit && !command.OwesReply(&sc.frame.ctx, size)
+	return !tooLong && sc.frame.mayGrowOnHeap(size)
 }
 
 // Allowed reports whether the user may run a command line. known is false if there is no

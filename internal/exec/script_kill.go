@@ -2,7 +2,6 @@ package exec
 
 import (
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace/locking"
@@ -12,7 +11,8 @@ import (
 //
 // A quorum group can. The script's effects enter the feed only when it ends, so no other member has them. The leader
 // steps down while the script still holds its partitions. Like any deposed leader it then sends nothing more, and
-// replaces its data by what is committed.
+// replaces its data by what is committed. A script or transaction that runs out of memory after a write goes the same
+// way.
 
 // Kill makes the script end soon: it calls no further command. Outside a quorum group, it returns false instead if the
 // script has written. Any goroutine may call Kill, Killed and Wrote.
@@ -35,34 +35,46 @@ func (sc *Script) trySetKillState(bit int32) bool {
 	return sc.killState.Load() == bit || sc.killState.CompareAndSwap(0, bit)
 }
 
-// Discard is called before End for a script that was killed. If the script has effects, it makes the leader of the
-// quorum group step down, which also discards the rest of a transaction. The client then gets reply, and its connection
-// closes.
-func (sc *Script) Discard(reply command.ReplyError) {
-	w := sc.w
-	hasEffects := sc.changes > 0 || sc.outer.Outcome.Published
-	if !hasEffects || !w.effects.inGroup() || w.effects.onReplica() {
+// starve is called when a command of the script has lacked memory. It reports whether that ends the script, as it does
+// wherever nothing of the script then remains. No script for Valkey expects this error, so pcall must not hide it.
+func (sc *Script) starve() bool {
+	sc.starved = !sc.ReadOnly && (!sc.hasEffects() || sc.w.effects.inGroup())
+	return sc.starved
+}
+
+// Starved reports whether the script has to end for lack of memory. It stays valid after End.
+func (sc *Script) Starved() bool { return sc.starved }
+
+func (sc *Script) hasEffects() bool { return sc.changes > 0 || sc.outer.Outcome.Published }
+
+// Discard is called before End for a script that was killed. It takes back the script's effects, and so those of its
+// transaction.
+func (sc *Script) Discard(reply error) {
+	if sc.outer.Nested() {
+		reply = errDiscarded(reply)
+	}
+	if sc.hasEffects() {
+		sc.w.takeBack(sc.session, reply, "a script that has written was killed")
+	}
+}
+
+// takeBack makes the leader of a quorum group step down, so that the effects of the running request of s are never
+// committed. The client gets reply, and its connection closes. On any other server it does nothing.
+func (w *worker) takeBack(s *session.Session, reply error, reason string) {
+	if !w.effects.inGroup() || w.effects.onReplica() {
 		return
 	}
 	w.turn.endSection()
-	if sc.outer.Nested() {
-		reply = "EXECABORT Transaction discarded because of: " + reply
-	}
-	muted := sc.session.Is(session.Muted)
+	muted := s.Is(session.Muted)
 	w.turn.detach(locking.Working)
 	if !muted {
-		sc.replyEarly(reply)
+		// No reply can leave once the request has ended. A connection that just closed would leave the outcome unknown,
+		// and client libraries would send the request again.
+		var out resp.Writer
+		out.Error(reply.Error())
+		w.turn.loop.Post(func(w *worker) { w.output.push(s, out.Buf) }) // a detached connection gets no mail
 	}
-	w.engine.Durability.group.Load().StepDown("a script that has written was killed")
+	w.engine.Durability.group.Load().StepDown(reason)
 	w.turn.endSection()
-	invariant.Assert(w.engine.State.ScriptsMustEnd(), "a killed script could be committed")
-}
-
-// replyEarly sends the client of a detached script an error, because no reply can leave once the script has ended. A
-// connection that just closed would leave the outcome unknown, and client libraries would send the script again.
-func (sc *Script) replyEarly(reply command.ReplyError) {
-	var out resp.Writer
-	out.Error(string(reply))
-	s := sc.session
-	sc.w.turn.loop.Post(func(w *worker) { w.output.push(s, out.Buf) }) // a detached connection gets no mail
+	invariant.Assert(w.engine.State.ScriptsMustEnd(), "half of a script or transaction could be committed")
 }

@@ -46,6 +46,7 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w.multi = multiExecutor{w: w, frame: w.initFrame(new(frame), &w.output.writer, command.FromTransaction)}
 	w.script = Script{frame: w.initFrame(new(frame), &resp.Writer{MayGrow: w.script.mayGrow}, command.FromScript)}
 	w.blocked = blockedClients{w: w, frame: w.initFrame(new(frame), new(resp.Writer), 0)}
+	w.blocked.frame.ctx.W.MayGrow = w.blocked.frame.mayGrowOnHeap
 	w.multi.frame.ctx.Batch, w.script.frame.ctx.Batch = &w.batch, &w.batch
 	// w.blocked.frame gets no turn: a blocked command is served within another client's command, and so is never
 	// preempted.

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/script/lua"
 	"sigrun/internal/script/lua/ldb"
 	"sigrun/internal/sys/logs"
@@ -124,7 +125,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	}
 	sc := beginScript(c, entry.flags, readOnly)
 	rn.run = run{c: c, script: sc, name: entry.name}
-	st.Interrupt = rn.interrupter
+	st.Interrupt, st.Starved = rn.interrupter, false
 	ret, err, returned := rn.interpret(st, entry, args)
 	defer clear(ret) // otherwise a large result would stay in memory until the next script
 	var killed error
@@ -140,6 +141,10 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	if killed != nil {
 		return killed
 	}
+	if sc.Starved() {
+		return budget.ErrMemory
+	}
+	c.Outcome.Starved = st.Starved
 	return replyWith(c, sc, ret, err)
 }
 
@@ -195,7 +200,7 @@ func replyWith(c *command.Ctx, sc *exec.Script, ret []lua.Value, err *lua.Error)
 		r.value(lua.Nil, 0)
 	}
 	if r.full() {
-		c.W.Buf = c.W.Buf[:r.start]
+		c.W.Buf, c.Outcome.Starved = c.W.Buf[:r.start], true
 		return errLongReply
 	}
 	if r.failed {
@@ -215,6 +220,9 @@ func (rn *runner) interrupt() error {
 	now := engine.Clock.Mono()
 	if engine.State.ScriptsMustEnd() {
 		return errServerEnds
+	}
+	if r.script.Starved() {
+		return budget.ErrMemory
 	}
 	if err := r.killed(); err != nil {
 		return err

@@ -113,7 +113,7 @@ func mayCompile(c *command.Ctx, code string) error {
 	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
 		return lua.MemoryError(limitName, most)
 	}
-	return c.CheckRoom(lua.CodeBytes(len(code)))
+	return command.CheckRoom(c, lua.CodeBytes(len(code)))
 }
 
 func compileError(err error) error {

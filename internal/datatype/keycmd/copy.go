@@ -64,7 +64,7 @@ func runCopy(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	}
-	if err := c.ReserveRoom(o.Class().Outside(o)); err != nil {
+	if err := c.Reserve(o.Class().Outside(o)); err != nil {
 		return err
 	}
 	c.Tx.Select(p.db)

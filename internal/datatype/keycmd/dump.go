@@ -24,7 +24,7 @@ func runDump(c *command.Ctx) error {
 		return nil
 	}
 	class := o.Class()
-	if err := c.ReserveRoom(o.PlainSize()); err != nil {
+	if err := c.Reserve(o.PlainSize()); err != nil {
 		return err
 	}
 	appendValue := class.AppendRDB
@@ -167,13 +167,13 @@ type restored struct {
 	kind   dict.Kind // 0 for a string
 	word   uint64
 
-	checkRoom func(n int) error // calls c.CheckRoom; made once, because a method value is allocated
+	checkRoom func(n int) error // calls c.Reserve; made once, because a method value is allocated
 }
 
 // restoreds keeps restored values for reuse. As a value.Builder, one cannot be on the stack.
 var restoreds = sync.Pool{New: func() any {
 	r := new(restored)
-	r.checkRoom = func(n int) error { return r.c.CheckRoom(n) }
+	r.checkRoom = func(n int) error { return r.c.Reserve(n) }
 	return r
 }}
 

@@ -158,10 +158,10 @@ func (s *sorter) answer(src source) error {
 		return err
 	}
 	if !s.store {
-		s.reply()
+		s.c.ReplyFirst(s.reply)
 		return nil
 	}
-	if err := s.c.ReserveRoom(src.n*s.bytesPerElement() + s.storedBytes()); err != nil {
+	if err := s.c.Reserve(src.n*s.bytesPerElement() + s.storedBytes()); err != nil {
 		return err
 	}
 	s.storeOutput()

@@ -65,9 +65,8 @@ func runGetEx(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	reply(c.W, o, ok)
 	switch {
-	case !ok:
+	case !c.ReplyFirst(func() { reply(c.W, o, ok) }), !ok:
 	case e.Timed() && c.Tx.Expiry().Past(at):
 		c.ExpireNow(k)
 	case e.Timed():

@@ -9,8 +9,7 @@ func runGetDel(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	reply(c.W, o, ok)
-	if ok && !c.W.Overflowed {
+	if c.ReplyFirst(func() { reply(c.W, o, ok) }) && ok {
 		removed(c, k)
 	}
 	return nil

@@ -94,7 +94,7 @@ func (s *setArgs) run(c *command.Ctx) error {
 	}
 	switch {
 	case s.get:
-		reply(c.W, old, found)
+		ok = c.ReplyFirst(func() { reply(c.W, old, found) }) && ok
 	case ok:
 		c.W.OK()
 	default:

@@ -107,7 +107,7 @@ func (b *Sandbox) dispatch(c *command.Ctx) error {
 	case c.Spec.Any(command.Write | command.MayReplicate | command.Admin):
 		return errEscapes
 	}
-	defer c.EndReservation()
+	defer command.EndReservation(c)
 	return c.Spec.Run(c)
 }
 

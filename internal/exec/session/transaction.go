@@ -100,6 +100,9 @@ type Queue struct {
 // Bytes returns the total length of the queued arguments.
 func (q *Queue) Bytes() int { return q.bytes }
 
+// Overhead returns about how much memory a copy of the queued arguments takes besides Bytes.
+func (q *Queue) Overhead() int { return q.args * ArgOverhead }
+
 // arena hands out the parts of one buffer. When that is used up, it allocates each slice separately.
 type arena[t any] struct {
 	buf   []t

@@ -151,9 +151,16 @@ func (b *Budget) Require(total int) bool {
 	if b.ShouldWait() {
 		return false
 	}
-	b.pool.held.Add(missing) // before the check, so that two commands cannot both pass it
-	b.hold(missing)
+	b.Hold(total) // before the check, so that two commands cannot both pass it
 	return b.pool.Fits(int(missing), b)
+}
+
+// Hold raises the reservation to total bytes, whether they fit or not.
+func (b *Budget) Hold(total int) {
+	if missing := clamp(total) - b.held; b.pool != nil && missing > 0 {
+		b.pool.held.Add(missing)
+		b.hold(missing)
+	}
 }
 
 // Release takes back n bytes that Take has charged and that are garbage now.

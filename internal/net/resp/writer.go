@@ -37,8 +37,7 @@ type Writer struct {
 	MayGrow func(size int) bool
 	Limit   int
 	// Overflowed is set when MayGrow has refused. From then on Buf stays about as long as it is, and the reply is
-	// garbage. Marks stay valid, so a handler needs to check only before it removes the data that is in its reply. The
-	// owner drops the reply and clears Overflowed.
+	// garbage. Marks stay valid, so a handler need not check. The owner drops the reply and clears Overflowed.
 	Overflowed bool
 }
 
@@ -261,6 +260,13 @@ func (w *Writer) UpgradeNulls(mark int) {
 		in = in[size:]
 	}
 	w.Buf = out
+}
+
+// CutBulk returns the string that a Writer has put at the start of b, and what follows it.
+func CutBulk(b []byte) (text, rest []byte) {
+	head, rest, _ := bytes.Cut(b, []byte(crlf))
+	n, _ := num.ParseInt(head[1:])
+	return rest[:n], rest[int(n)+len(crlf):]
 }
 
 // Array begins an array: the n replies appended next are its elements.

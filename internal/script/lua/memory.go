@@ -32,6 +32,7 @@ func (st *State) makeRoom(n int) {
 	st.Collect()
 	attainable := st.attainable(st.used, n)
 	if attainable < withHeadroom(st.used+n) {
+		st.Starved = true
 		st.current().Raise(String(errMemory + " (the server has no more to spare)"))
 	}
 	if !st.reserve(st.used+n, st.MemoryLimit, attainable) {
@@ -105,8 +106,9 @@ func (st *State) Collect() {
 	}
 }
 
-// limitError is the error of a script that has reached MemoryLimit.
+// limitError notes that the script has reached MemoryLimit, and returns its error.
 func (st *State) limitError() Value {
+	st.Starved = true
 	return String(MemoryError(cmp.Or(st.LimitName, "the limit"), st.MemoryLimit).Error())
 }
 

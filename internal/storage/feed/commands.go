@@ -12,8 +12,6 @@ import (
 type Commands struct {
 	text  []byte
 	parts []part // large byte ranges, in stream order
-
-	partBytes int // the total length of the parts
 }
 
 // part is a large run of bytes that is kept outside of Commands.text. In the stream it comes just before text[at].
@@ -35,7 +33,7 @@ func (c *Commands) Add(space *offheap.Space, args ...[]byte) {
 		if len(arg) < partMin {
 			c.text = append(c.text, arg...)
 		} else {
-			c.addPart(len(c.text), bigbuf.Keep(space, arg))
+			c.parts = append(c.parts, part{len(c.text), bigbuf.Keep(space, arg)})
 		}
 		c.text = append(c.text, "\r\n"...)
 	}
@@ -46,14 +44,9 @@ func (c *Commands) AddAll(other *Commands) {
 	c.seal()
 	for _, p := range other.parts {
 		p.bytes.Hold()
-		c.addPart(len(c.text)+p.at, p.bytes)
+		c.parts = append(c.parts, part{len(c.text) + p.at, p.bytes})
 	}
 	c.text = append(c.text, other.text...)
-}
-
-func (c *Commands) addPart(at int, bytes *bigbuf.Shared) {
-	c.parts = append(c.parts, part{at, bytes})
-	c.partBytes += len(bytes.Bytes())
 }
 
 // seal turns a long run at the end of text into a part, so that text stays small.
@@ -69,16 +62,13 @@ func (c *Commands) sealLastRun() {
 		at = c.parts[n-1].at
 	}
 	if run := c.text[at:]; len(run) >= partMin {
-		c.addPart(at, bigbuf.Keep(nil, run))
+		c.parts = append(c.parts, part{at, bigbuf.Keep(nil, run)})
 		c.text = c.text[:at]
 	}
 }
 
 // Empty reports whether c holds no command.
 func (c *Commands) Empty() bool { return len(c.text)+len(c.parts) == 0 }
-
-// Len returns the length of the encoded commands in bytes.
-func (c *Commands) Len() int { return len(c.text) + c.partBytes }
 
 // AppendTo appends a copy of all bytes to dst.
 func (c *Commands) AppendTo(dst []byte) []byte {
@@ -98,7 +88,6 @@ func (c *Commands) Reset() {
 }
 
 func (c *Commands) release() {
-	c.partBytes = 0
 	for _, p := range c.parts {
 		p.bytes.Release()
 	}

@@ -23,9 +23,6 @@ type Unit struct {
 // Count is the number of commands so far.
 func (u *Unit) Count() int { return u.count }
 
-// Len is the length in bytes of the commands so far.
-func (u *Unit) Len() int { return u.commands.Len() }
-
 // Extend announces n more commands, at least one, for database db. The caller must add them to the result.
 func (u *Unit) Extend(db, n int) *Commands {
 	invariant.Assert(n > 0, "feed: a unit is extended by no command")

@@ -74,7 +74,7 @@ func edit(c *command.Ctx, k keyspace.Key, n int) (e editor, err error) {
 	if found && m.StringLen() >= n {
 		return editor{m: m, b: m.Text()}, nil
 	}
-	if err := c.ReserveRoom(keyspace.EditCost(m.Object, found, n)); err != nil {
+	if err := c.Reserve(keyspace.EditCost(m.Object, found, n)); err != nil {
 		return e, err
 	}
 	return editor{b: c.Tx.Strings().Edit(k, n), added: !found, grown: true}, nil

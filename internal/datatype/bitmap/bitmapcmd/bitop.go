@@ -118,7 +118,7 @@ func runBitOp(c *command.Ctx) error {
 	if op == opOne { // needs a temporary value as large as its result
 		return c.WithScratchHeap(2*size, func(h *offheap.Heap) { op.store(c, sources, size, h) })
 	}
-	if err := c.ReserveRoom(size); err != nil {
+	if err := c.Reserve(size); err != nil {
 		return err
 	}
 	op.store(c, sources, size, nil)

@@ -104,7 +104,7 @@ func search(c *command.Ctx, f flavour) error {
 		if p.store {
 			p.storeResult(c)
 		} else {
-			p.reply(c)
+			c.ReplyFirst(func() { p.reply(c) })
 		}
 		return nil
 	})

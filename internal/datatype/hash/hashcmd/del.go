@@ -1,6 +1,9 @@
 package hashcmd
 
-import "sigrun/internal/command"
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/datatype/hash"
+)
 
 // runHDel answers HDEL key field [field …]: how many fields were there.
 func runHDel(c *command.Ctx) error {
@@ -49,6 +52,9 @@ func runHGetDel(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
+	if ok && !valuesFit(c, &t.hash, fields) {
+		return nil
+	}
 	c.W.Array(len(fields))
 	var room [16][]byte
 	gone := room[:0]
@@ -60,4 +66,16 @@ func runHGetDel(c *command.Ctx) error {
 	}
 	t.removed(gone, fields)
 	return nil
+}
+
+// valuesFit reports whether a reply has room for the values of fields. It cannot be written before the changes, because
+// a field may be named twice.
+func valuesFit(c *command.Ctx, h *hash.Hash, fields [][]byte) bool {
+	size := 0
+	for _, f := range fields {
+		if v, ok := h.Get(f); ok && !v.IsInt {
+			size += len(v.Bytes())
+		}
+	}
+	return c.ReplyFirst(func() { c.W.Grow(size) })
 }

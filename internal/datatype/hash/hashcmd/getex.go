@@ -35,6 +35,9 @@ func runHGetEx(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
+	if ok && !valuesFit(c, &h, fields) {
+		return nil
+	}
 	c.W.Array(len(fields))
 	if !ok || !e.Timed() && !e.Persistent() {
 		for _, f := range fields {

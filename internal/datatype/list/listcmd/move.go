@@ -46,29 +46,31 @@ const longElement = 512
 // first key is there.
 func move(c *command.Ctx, from, to bool) (done bool, err error) {
 	src, dst := c.Keys[0], c.Keys[1]
-	var s edit
+	var s, d edit
 	ok, err := s.open(c, src)
 	if !ok || err != nil {
 		return false, err
 	}
+	same, there := bytes.Equal(src.B, dst.B), true
 	var room [longElement]byte
 	b := list.AppendText(room[:0], s.End(from))
-	if bytes.Equal(src.B, dst.B) {
+	if !same {
+		if there, err = d.open(c, dst); err != nil {
+			return false, err
+		}
+	}
+	if !c.ReplyFirst(func() { c.W.Bulk(b) }) {
+		return true, nil
+	}
+	if same {
 		s.Drop(1, from)
 		s.Grow(c.Settings.Limits, b)
 		s.Push(b, to)
 		c.Event(command.EventList, wordsOf(to).push, dst.B)
-		c.W.Bulk(b)
 		s.shrunk(c, src, 1, wordsOf(from).pop)
 		return true, nil
 	}
-	var d edit
-	there, err := d.open(c, dst)
-	if err != nil {
-		return false, err
-	}
 	pushTo(c, dst, &d, there, to, b)
-	c.W.Bulk(b)
 	_, _ = s.open(c, src) // the push may have invalidated s
 	s.Drop(1, from)
 	s.shrunk(c, src, 1, wordsOf(from).pop)

@@ -79,6 +79,18 @@ func (p *moveMany) run(c *command.Ctx) (done bool, err error) {
 	}
 	n := min(p.count, s.Len())
 	same, whole := bytes.Equal(src.B, dst.B), n == s.Len()
+	if _, err := d.open(c, dst); err != nil {
+		return false, err
+	}
+	_, _ = s.open(c, src) // opening the destination may have invalidated s
+	if !replyFirst(c, p.inNewOrder(&s.List, n), n) {
+		return true, nil
+	}
+	const copies = 2 // pushed, and the destination
+	if err := c.Reserve(copies * (len(c.W.Buf) - c.ReplyStart)); err != nil {
+		c.W.Buf = c.W.Buf[:c.ReplyStart]
+		return false, err
+	}
 	pushed := p.elementsToPush(&s.List, n)
 
 	if same { // the list must not be saved while it is empty, or it would lose its expiry
@@ -89,10 +101,7 @@ func (p *moveMany) run(c *command.Ctx) (done bool, err error) {
 		}
 		c.Event(command.EventList, wordsOf(p.to).push, dst.B)
 	} else {
-		there, err := d.open(c, dst)
-		if err != nil {
-			return false, err
-		}
+		there, _ := d.open(c, dst)
 		pushTo(c, dst, &d, there, p.to, pushed...)
 		_, _ = s.open(c, src) // the push may have invalidated s
 		s.Drop(n, p.from)
@@ -102,14 +111,19 @@ func (p *moveMany) run(c *command.Ctx) (done bool, err error) {
 	if c.Propagating() {
 		p.propagate(c, pushed, same && whole)
 	}
-	if p.to { // the front: the last one pushed comes first
-		slices.Reverse(pushed)
-	}
-	c.W.Array(n)
-	for _, b := range pushed {
-		c.W.Bulk(b)
-	}
 	return true, nil
+}
+
+// inNewOrder returns a reader of the n elements that leave l, in the order in which they will lie in the destination.
+func (p *moveMany) inNewOrder(l *list.List, n int) list.Reader {
+	first := 0
+	if p.from == back {
+		first = l.Len() - n
+	}
+	if !p.bulk && p.from == p.to {
+		return l.Read(first+n-1, true)
+	}
+	return l.Read(first, false)
 }
 
 // elementsToPush returns copies of the n elements that leave l, in the order in which the destination takes them.

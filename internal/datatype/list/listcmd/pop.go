@@ -48,31 +48,32 @@ func pop(c *command.Ctx, where bool) error {
 
 // takeOne replies with the element at an end of the list of k and removes it.
 func takeOne(c *command.Ctx, k keyspace.Key, e *edit, where bool) {
-	reply(c.W, e.End(where))
-	dropReplied(c, k, e, where, 1)
-}
-
-// dropReplied removes n elements that are in the reply. If that did not fit into memory, they stay.
-func dropReplied(c *command.Ctx, k keyspace.Key, e *edit, atFront bool, n int) {
-	if c.W.Overflowed {
-		return
+	if c.ReplyFirst(func() { reply(c.W, e.End(where)) }) {
+		e.Drop(1, where)
+		e.shrunk(c, k, 1, wordsOf(where).pop)
 	}
-	e.Drop(n, atFront)
-	e.shrunk(c, k, n, wordsOf(atFront).pop)
 }
 
 // take replies with up to count elements from an end of the list of k on, and
 // removes them. It returns how many.
 func take(c *command.Ctx, k keyspace.Key, e *edit, atFront bool, count int64) int {
 	n := int(min(count, int64(e.Len())))
-	c.W.Array(n)
-	r := readFrom(&e.List, atFront)
-	for range n {
-		el, _ := r.Next()
-		reply(c.W, el)
+	if replyFirst(c, readFrom(&e.List, atFront), n) {
+		e.Drop(n, atFront)
+		e.shrunk(c, k, n, wordsOf(atFront).pop)
 	}
-	dropReplied(c, k, e, atFront, n)
 	return n
+}
+
+// replyFirst replies with the next n elements of r, and reports whether they have fitted.
+func replyFirst(c *command.Ctx, r list.Reader, n int) bool {
+	c.W.Array(n)
+	return c.ReplyFirst(func() {
+		for range n {
+			el, _ := r.Next()
+			reply(c.W, el)
+		}
+	})
 }
 
 // readFrom returns a reader that goes through l from one end.

@@ -126,7 +126,7 @@ func runSInterStore(c *command.Ctx) error {
 		return nil
 	}
 	smallest := slices.MinFunc(sets, func(a, b source) int { return a.Len() - b.Len() })
-	if err := c.ReserveRoom(totalBytes([]source{smallest})); err != nil {
+	if err := c.Reserve(totalBytes([]source{smallest})); err != nil {
 		return err
 	}
 	var result set.Set

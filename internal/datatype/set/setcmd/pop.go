@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/set"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
@@ -31,8 +32,7 @@ func popOne(c *command.Ctx) error {
 	}
 	var room [num.MaxIntLen]byte
 	member := s.Random(c.Tx.Rand())
-	replyMember(c.W, member)
-	if c.W.Overflowed { // the client gets an error, so the member stays
+	if !c.ReplyFirst(func() { replyMember(c.W, member) }) {
 		return nil
 	}
 	if member.IsInt {
@@ -67,8 +67,7 @@ func popSome(c *command.Ctx) error {
 	switch {
 	case count >= int64(size):
 		c.Tx.Stats.Hits++ // all members are read
-		replyAll(c, &s)
-		if c.W.Overflowed { // the client gets an error, so the members stay
+		if !c.ReplyFirst(func() { replyAll(c, &s) }) {
 			return nil
 		}
 		m.Changed(size)
@@ -77,11 +76,9 @@ func popSome(c *command.Ctx) error {
 		c.Event(command.EventGeneric, "del", k.B)
 		c.Effect(wordUnlink, k.B)
 	case (int64(size)-count)*fewLeft <= count:
-		c.Event(command.EventSet, "spop", k.B)
 		popMost(c, k, &m, &s, int(count))
 	default:
-		popFew(c, k, &s, int(count))
-		shrunk(c, k, &m, &s, int(count), "spop")
+		popFew(c, k, &m, &s, int(count))
 	}
 	return nil
 }
@@ -89,17 +86,28 @@ func popSome(c *command.Ctx) error {
 // fewLeft is the ratio of popped to remaining members from which SPOP moves the remaining ones to a new set.
 const fewLeft = 5
 
-// popFew pops n members of s one by one.
-func popFew(c *command.Ctx, k keyspace.Key, s *set.Set, n int) {
+// popFew pops n members of s one by one. Choosing them all beforehand would be slower, so if the reply does not fit, it
+// puts back those that are in it.
+func popFew(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n int) {
 	log := removals{c: c, key: k.B}
 	c.W.Set(n)
+	start := len(c.W.Buf)
 	for range n {
-		member := s.Random(c.Tx.Rand())
-		replyMember(c.W, member)
+		member, end := s.Random(c.Tx.Rand()), len(c.W.Buf)
+		if !c.ReplyFirst(func() { replyMember(c.W, member) }) {
+			for rest := c.W.Buf[start:end]; len(rest) > 0; {
+				var text []byte
+				text, rest = resp.CutBulk(rest)
+				s.AddNew(c.Settings.Limits, set.Text(text))
+			}
+			writeBack(m, s)
+			return
+		}
 		log.add(member)
 		s.Remove(member)
 	}
 	log.flush()
+	shrunk(c, k, m, s, n, "spop")
 }
 
 // popMost pops n of the members of s, which is nearly all: those that stay get a
@@ -115,7 +123,16 @@ func popMost(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n 
 		rest.AddNew(c.Settings.Limits, member)
 		s.Remove(member)
 	}
-	replyAll(c, s)
+	if !c.ReplyFirst(func() { replyAll(c, s) }) {
+		rest.Each(func(member set.Member) bool {
+			s.AddNew(c.Settings.Limits, member)
+			return true
+		})
+		rest.Free()
+		writeBack(m, s)
+		return
+	}
+	c.Event(command.EventSet, "spop", k.B)
 	log := removals{c: c, key: k.B}
 	s.Each(func(member set.Member) bool {
 		log.add(member)

@@ -82,7 +82,7 @@ func runSUnionStore(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if err := c.ReserveRoom(totalBytes(sets)); err != nil {
+	if err := c.Reserve(totalBytes(sets)); err != nil {
 		return err
 	}
 	all := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts)
@@ -133,7 +133,7 @@ func runSDiffStore(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if err := c.ReserveRoom(totalBytes(sets[:1])); err != nil {
+	if err := c.Reserve(totalBytes(sets[:1])); err != nil {
 		return err
 	}
 	rest, l := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts), c.Settings.Limits

@@ -34,6 +34,7 @@ type claim struct {
 	force      bool
 	justID     bool
 	propagated bool
+	trial      bool // only the reply is written
 }
 
 // open looks up stream and group, for changes.
@@ -52,6 +53,15 @@ func (p *claim) open() error {
 	return nil
 }
 
+// fits reports whether the reply has room, by a trial of run. It cannot be kept, since an ID may be named twice.
+func (p *claim) fits(run func()) bool {
+	mark := p.c.W.Mark()
+	p.trial = true
+	fitted := p.c.ReplyFirst(run)
+	p.trial, p.c.W.Buf = false, p.c.W.Buf[:mark]
+	return fitted
+}
+
 // begin finds or creates the claiming consumer.
 func (p *claim) begin() {
 	p.c.NoEffect()
@@ -68,6 +78,9 @@ func (p *claim) end() {
 
 // drop removes a pending entry whose stream entry has been deleted. text is the ID as the client wrote it, or nil.
 func (p *claim) drop(id streamlog.ID, text []byte, n streamlog.Nack) {
+	if p.trial {
+		return
+	}
 	p.m.Amended(1)
 	switch {
 	case n.Released(): // XCLAIM would have to name a consumer
@@ -82,6 +95,14 @@ func (p *claim) drop(id streamlog.ID, text []byte, n streamlog.Nack) {
 // as the client wrote it, or nil.
 func (p *claim) take(it *streamlog.Iter, text []byte, n streamlog.Nack) {
 	id := it.ID()
+	if p.justID {
+		replyID(p.c.W, id)
+	} else {
+		replyEntry(p.c.W, it)
+	}
+	if p.trial {
+		return
+	}
 	p.g.Give(id, n, p.to)
 	count := n.Count()
 	switch {
@@ -91,11 +112,6 @@ func (p *claim) take(it *streamlog.Iter, text []byte, n streamlog.Nack) {
 		count = oneMore(count)
 	}
 	n.Set(p.at, count)
-	if p.justID {
-		replyID(p.c.W, id)
-	} else {
-		replyEntry(p.c.W, it)
-	}
 	p.to.SetActive(p.c.Now())
 	delivered(p.c, &p.m, p.g)
 	p.propagated = true
@@ -186,24 +202,32 @@ func runXClaim(c *command.Ctx) error {
 	if err := p.parseOptions(); err != nil {
 		return err
 	}
+	if !p.justID && !p.fits(func() { p.all() }) {
+		return nil
+	}
 	moved := p.g.LastID().Less(p.last)
 	if moved {
 		p.g.SetLastID(p.last)
 	}
 	p.begin()
-	mark, n, effects := c.W.Mark(), 0, c.Tx.Changes()
-	for _, text := range p.ids {
-		if p.one(text) {
-			n++
-		}
-	}
-	c.W.PatchArray(mark, n)
+	mark, effects := c.W.Mark(), c.Tx.Changes()
+	c.W.PatchArray(mark, p.all())
 	p.end()
 	if moved && c.Tx.Changes() == effects {
 		p.m.Amended(1)
 		propagateGroupID(c, c.Arg(1), p.g)
 	}
 	return nil
+}
+
+// all claims the named entries, and returns how many it answered.
+func (p *claimArgs) all() (n int) {
+	for _, text := range p.ids {
+		if p.one(text) {
+			n++
+		}
+	}
+	return n
 }
 
 // one claims one entry and reports whether it answered.
@@ -220,9 +244,9 @@ func (p *claimArgs) one(text []byte) bool {
 	switch {
 	case !pending && !p.force:
 		return false
-	case !pending:
+	case !pending && !p.trial:
 		n = p.g.AddPending(id, p.to, p.c.Now(), 1)
-	case !p.idles(n):
+	case pending && !p.idles(n):
 		return false
 	}
 	p.take(&it, text, n)
@@ -286,6 +310,9 @@ func runXAutoClaim(c *command.Ctx) error {
 	if p.count >= autoClaimHuge {
 		return errAutoClaimHuge
 	}
+	if !p.fits(func() { p.run() }) {
+		return nil
+	}
 	p.begin()
 	w := c.W
 	w.Array(3)
@@ -304,21 +331,23 @@ func runXAutoClaim(c *command.Ctx) error {
 // run scans the pending entries and claims the idle ones. It returns the IDs of deleted entries, the next cursor, and
 // the number claimed.
 func (p *autoClaim) run() (gone []streamlog.ID, next streamlog.ID, n int) {
-	attempts := p.count * autoClaimAttempts
+	attempts, count := p.count*autoClaimAttempts, p.count
 	it, entries := p.g.PendingFrom(p.from), p.s.Finder()
-	for ; attempts > 0 && p.count > 0 && it.Ok(); attempts-- {
+	for ; attempts > 0 && count > 0 && it.Ok(); attempts-- {
 		id, nack := it.ID(), it.Nack()
 		entry, there := entries.Find(id)
 		switch {
 		case !there:
 			p.drop(id, nil, nack)
 			gone = append(gone, id)
-			p.count--
-			it = p.g.PendingFrom(id)
-			continue
+			count--
+			if !p.trial {
+				it = p.g.PendingFrom(id)
+				continue
+			}
 		case p.idles(nack):
 			p.take(entry, nil, nack)
-			p.count--
+			count--
 			n++
 		}
 		it.Next()

@@ -31,14 +31,38 @@ func runXReadGroup(c *command.Ctx) error {
 	}
 	c.NoEffect()
 	d := delivery{readArgs: p, c: c, r: newReading(c.W, p.limits)}
-	for i, from := range streams {
-		lookedUp(c, c.Keys[i], true)
-		d.serve(c.Keys[i], from.after)
+	// A key that is named again has to see the changes of its first mention.
+	for from, to := 0, 0; from < p.n; from = to {
+		to = from + countDistinct(c.Keys[from:])
+		served, mark := d.r.streams, c.W.Mark()
+		if d.serve(from, streams[from:to]) {
+			continue
+		}
+		if from == 0 {
+			return nil
+		}
+		d.r.streams, c.W.Buf, c.W.Overflowed = served, c.W.Buf[:mark], false // the client gets what is delivered
+		break
 	}
 	if d.r.end() {
 		return nil
 	}
 	return p.wait(c, streams)
+}
+
+// countDistinct returns how many keys precede the first repetition.
+func countDistinct(keys []keyspace.Key) int {
+	if len(keys) == 1 {
+		return 1
+	}
+	seen := keyspace.Hashes{}
+	for i, k := range keys {
+		if seen[k.Hash] {
+			return i
+		}
+		seen[k.Hash] = true
+	}
+	return len(keys)
 }
 
 // hasAny reports whether s has an entry not yet delivered to p's group, or one idle enough for CLAIM.
@@ -85,47 +109,134 @@ type delivery struct {
 	readArgs
 	c *command.Ctx
 	r reading
-
-	// These fields describe the stream being served.
-	key  []byte
-	s    streamlog.Stream
-	g    streamlog.Group
-	to   streamlog.Consumer
-	owns bool // the consumer has become the owner of an entry, so an effect names it
 }
 
-// serve delivers the consumer's entries from one stream. The stream and the group must exist.
-func (d *delivery) serve(k keyspace.Key, after streamlog.ID) {
-	c := d.c
-	m, s, _, _ := mutate(c, k)
+// handout is an entry in the reply.
+type handout struct {
+	id     streamlog.ID
+	stream int32 // the index of its key
+	isNew  bool  // the group has not delivered it before
+}
+
+// serve replies with the entries of distinct streams, from key number first on. If that has fitted, it delivers them.
+func (d *delivery) serve(first int, streams []source) (fitted bool) {
+	var few [fewIDs]handout
+	out := few[:0]
+	fitted = d.c.ReplyFirst(func() {
+		for i, from := range streams {
+			if first > 0 { // a delivery may have outdated from.s
+				_, from.s, _, _ = mutate(d.c, d.c.Keys[first+i])
+			}
+			out = d.list(out, first+i, from)
+		}
+	})
+	for i := 0; fitted && i < len(streams); i++ {
+		n := 0
+		for n < len(out) && int(out[n].stream) == first+i {
+			n++
+		}
+		d.deliver(d.c.Keys[first+i], streams[i].after != onlyNew, out[:n])
+		out = out[n:]
+	}
+	return fitted
+}
+
+// list replies with the consumer's entries from stream number i, and appends them to out. It changes nothing.
+func (d *delivery) list(out []handout, i int, from source) []handout {
+	s := from.s
+	g, _ := s.FindGroup(d.group)
+	now := d.c.Now()
+	d.r.begin(d.c.Keys[i].B)
+	if from.after != onlyNew {
+		out = d.listHistory(out, int32(i), s, g, from.after)
+		d.r.endHistory()
+		return out
+	}
+	if d.claim && d.hasAny(s, now) {
+		for n, entry := range g.Idle().All() {
+			if !d.r.wants() || d.claimsAt(n) > now {
+				break
+			}
+			d.reply(&entry, now.MillisSince(max(n.Time(), 0)), n.Count())
+			if d.r.accept() {
+				out = append(out, handout{n.ID(), int32(i), false})
+			}
+		}
+	}
+	if hasEntriesAfter(s, g.LastID()) {
+		for it := rangeFrom(s, g.LastID()); d.r.wants() && it.Next(); {
+			d.reply(&it, 0, 0)
+			if d.r.accept() {
+				out = append(out, handout{it.ID(), int32(i), true})
+			}
+		}
+	}
+	d.r.endStream()
+	return out
+}
+
+// listHistory replies with the consumer's pending entries that follow an ID. Deleted entries have no fields, and are
+// not appended to out.
+func (d *delivery) listHistory(
+	out []handout, stream int32, s streamlog.Stream, g streamlog.Group, after streamlog.ID,
+) []handout {
+	owner, exists := g.FindConsumer(d.consumer)
+	if !exists {
+		return out
+	}
+	w, entries := d.c.W, s.Finder()
+	for pending := g.PendingOf(owner, after.Next()); d.r.wants() && pending.Ok(); pending.Next() {
+		it, there := entries.Find(pending.ID())
+		if there {
+			replyEntry(w, it)
+		} else {
+			w.Array(2)
+			replyID(w, pending.ID())
+			w.NullArray()
+		}
+		if d.r.accept() && there {
+			out = append(out, handout{pending.ID(), stream, false})
+		}
+	}
+	return out
+}
+
+// deliver records that the consumer has got entries of the stream k, which are its own pending ones if history is set.
+func (d *delivery) deliver(k keyspace.Key, history bool, entries []handout) {
+	c, now := d.c, d.c.Now()
+	m, s, _, _ := readToChange(c, k)
 	g, _ := s.FindGroup(d.group)
 	to, created := addConsumer(c, &m, k.B, g, d.consumer)
-	to.SetSeen(c.Now())
-	if created && d.noAck {
+	to.SetSeen(now)
+	if created && (d.noAck || len(entries) == 0) { // otherwise an XCLAIM names it
 		propagateConsumer(c, k.B, g, d.consumer)
 	}
-	d.key, d.s, d.g, d.to, d.owns = k.B, s, g, to, false
+	last := g.LastID()
+	for _, e := range entries {
+		if e.isNew {
+			advance(s, g, e.id)
+			if d.noAck {
+				continue
+			}
+		}
+		n := give(g, e, to, now)
+		if !history {
+			to.SetActive(now)
+		}
+		if c.Propagating() && (!history || c.Settings.InGroup) {
+			propagateClaim(c, k.B, g, e.id, nil, n)
+		}
+	}
+	if c.Propagating() && g.LastID() != last {
+		propagateGroupID(c, k.B, g)
+	}
 	switch {
-	case after != onlyNew:
-		d.r.begin(k.B)
-		if d.history(after) {
-			m.Amended(1)
-		} else if !c.Settings.InGroup {
-			c.Tx.AddChanges(1) // as Valkey counts it
-		}
-		d.r.endHistory()
-	case d.hasAny(s, c.Now()):
-		d.r.begin(k.B)
-		if d.claim {
-			d.claimIdle()
-		}
-		d.giveNew()
-		if d.r.endStream() {
-			delivered(c, &m, g)
-		}
-	}
-	if created && !d.noAck && !d.owns {
-		propagateConsumer(c, k.B, g, d.consumer)
+	case len(entries) > 0 && history:
+		m.Amended(1)
+	case len(entries) > 0:
+		delivered(c, &m, g)
+	case history && !c.Settings.InGroup:
+		c.Tx.AddChanges(1) // as Valkey counts it
 	}
 }
 
@@ -151,49 +262,6 @@ func addConsumer(
 	return o, created
 }
 
-// claimIdle gives the consumer the entries that have been idle for long enough.
-func (d *delivery) claimIdle() {
-	now := d.c.Now()
-	var few [fewIDs]streamlog.ID
-	ids := few[:0]
-	for n, entry := range d.g.Idle().All() {
-		if !d.r.wants() || d.claimsAt(n) > now {
-			break
-		}
-		d.reply(&entry, now.MillisSince(max(n.Time(), 0)), n.Count())
-		if d.r.accept() {
-			ids = append(ids, n.ID())
-		}
-	}
-	for _, id := range ids { // a second pass, because claiming reorders the idle index
-		n, _ := d.g.FindPending(id)
-		d.g.Give(id, n, d.to)
-		n.Set(now, oneMore(n.Count()))
-		d.own(n)
-	}
-}
-
-// giveNew delivers the entries after the group's last delivered ID to the consumer.
-func (d *delivery) giveNew() {
-	last := d.g.LastID()
-	if last == streamlog.MaxID {
-		return
-	}
-	for it := rangeFrom(d.s, last); d.r.wants() && it.Next(); {
-		d.reply(&it, 0, 0)
-		if !d.r.accept() {
-			break
-		}
-		advance(d.s, d.g, it.ID())
-		if !d.noAck {
-			d.own(give(d.g, it.ID(), d.to, d.c.Now()))
-		}
-	}
-	if d.c.Propagating() && d.g.LastID() != last {
-		propagateGroupID(d.c, d.key, d.g)
-	}
-}
-
 // reply answers with an entry. With CLAIM, it adds the idle milliseconds and the number of earlier deliveries.
 func (d *delivery) reply(it *streamlog.Iter, idle int64, deliveries uint64) {
 	w := d.c.W
@@ -207,16 +275,6 @@ func (d *delivery) reply(it *streamlog.Iter, idle int64, deliveries uint64) {
 	w.Int(int64(deliveries))
 }
 
-// own is called after n has been assigned to the consumer. It updates the consumer's active time and propagates an
-// XCLAIM.
-func (d *delivery) own(n streamlog.Nack) {
-	d.owns = true
-	d.to.SetActive(d.c.Now())
-	if d.c.Propagating() {
-		propagateClaim(d.c, d.key, d.g, n.ID(), nil, n)
-	}
-}
-
 // advance moves g's last delivered ID forward to id, and updates its entries-read counter.
 func advance(s streamlog.Stream, g streamlog.Group, id streamlog.ID) {
 	switch read := g.EntriesRead(); {
@@ -228,38 +286,17 @@ func advance(s streamlog.Stream, g streamlog.Group, id streamlog.ID) {
 	g.SetLastID(id)
 }
 
-// give makes the entry with this ID pending for o as if for the first time.
-func give(g streamlog.Group, id streamlog.ID, o streamlog.Consumer, now clock.UnixMilli) streamlog.Nack {
-	n, pending := g.FindPending(id)
+// give makes an entry pending for o, and counts the delivery.
+func give(g streamlog.Group, e handout, o streamlog.Consumer, now clock.UnixMilli) streamlog.Nack {
+	n, pending := g.FindPending(e.id)
 	if !pending {
-		return g.AddPending(id, o, now, 1)
+		return g.AddPending(e.id, o, now, 1)
 	}
-	g.Give(id, n, o)
-	n.Set(now, 1)
+	count := uint64(1)
+	if !e.isNew {
+		count = oneMore(n.Count())
+	}
+	g.Give(e.id, n, o)
+	n.Set(now, count)
 	return n
-}
-
-// history replies with the consumer's pending entries that follow an ID. Deleted entries have no fields. It reports
-// whether it redelivered any entry.
-func (d *delivery) history(after streamlog.ID) (again bool) {
-	w, entries := d.c.W, d.s.Finder()
-	for pending := d.g.PendingOf(d.to, after.Next()); d.r.wants() && pending.Ok(); pending.Next() {
-		it, there := entries.Find(pending.ID())
-		if there {
-			replyEntry(w, it)
-		} else {
-			w.Array(2)
-			replyID(w, pending.ID())
-			w.NullArray()
-		}
-		if d.r.accept() && there {
-			n := pending.Nack()
-			n.Set(d.c.Now(), oneMore(n.Count()))
-			if d.c.Settings.InGroup && d.c.Propagating() {
-				propagateClaim(d.c, d.key, d.g, pending.ID(), nil, n)
-			}
-			again = true
-		}
-	}
-	return again
 }

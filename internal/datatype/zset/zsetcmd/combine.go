@@ -378,7 +378,7 @@ func combineStore(c *command.Ctx, op operation, event string) error {
 	if err := p.parse(c, op, stored); err != nil {
 		return err
 	}
-	if err := c.ReserveRoom(p.outcomeSize()); err != nil {
+	if err := c.Reserve(p.outcomeSize()); err != nil {
 		return err
 	}
 	to := c.Keys[0]

@@ -152,17 +152,22 @@ func moveOrNil(c *command.Ctx, choose chooser) error {
 		c.W.NullArray()
 		return nil
 	}
+	c.W.Array(len(members))
+	fitted := c.ReplyFirst(func() {
+		for _, e := range members {
+			c.W.Array(2)
+			c.W.Bulk(e.Member)
+			c.W.Double(e.Score)
+		}
+	})
+	if !fitted {
+		return nil
+	}
 	removeMembers(c, c.Keys[0], members)
 	addMembers(c, c.Keys[1], members)
 	if c.Propagating() {
 		propagateRemoved(c, c.Keys[0].B, members)
 		propagateAdded(c, c.Keys[1].B, members)
-	}
-	c.W.Array(len(members))
-	for _, e := range members {
-		c.W.Array(2)
-		c.W.Bulk(e.Member)
-		c.W.Double(e.Score)
 	}
 	return nil
 }

@@ -34,15 +34,17 @@ var (
 // take pops n members from this end of s, writes them with their scores, and sends the event. If pairs is set, each is
 // a nested array.
 func (e *end) take(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *zset.Set, n int, pairs bool) {
-	it := s.Iter(0, n, e.max)
-	for it.Next() {
-		if pairs {
-			c.W.Array(2)
+	fitted := c.ReplyFirst(func() {
+		it := s.Iter(0, n, e.max)
+		for it.Next() {
+			if pairs {
+				c.W.Array(2)
+			}
+			replyName(c.W, &it)
+			replyScore(c.W, &it)
 		}
-		replyName(c.W, &it)
-		replyScore(c.W, &it)
-	}
-	if c.W.Overflowed { // the client gets an error, so the members stay
+	})
+	if !fitted {
 		return
 	}
 	from := 0

@@ -163,7 +163,7 @@ func runZRangeStore(c *command.Ctx) error {
 	}
 	if n > fewMembers {
 		whole := source{exists: true, sorted: s}
-		if err := c.ReserveRoom(whole.bytes() / s.Len() * n); err != nil {
+		if err := c.Reserve(whole.bytes() / s.Len() * n); err != nil {
 			return err
 		}
 	}

@@ -81,6 +81,9 @@ func addToTopK(c *command.Ctx, argsPerItem int) error {
 	if err := chargeGrid(c, t.State().Grid, argsPerItem); err != nil {
 		return err
 	}
+	if !c.ChargeReply(t.NameBytes()) { // all may drop out
+		return c.Budget().Err()
+	}
 
 	mark := c.W.Mark()
 	entries := 0

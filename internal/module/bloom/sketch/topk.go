@@ -95,6 +95,9 @@ func (t TopK) HeapEntries() []HeapEntry { return view[HeapEntry](t.Sketch, t.hea
 // Name returns a view of the item that l stands for, valid until the next change.
 func (t TopK) Name(l HeapEntry) []byte { return view[byte](t.Sketch, t.header().extra)[l.at:][:l.len] }
 
+// NameBytes is the most bytes that the names of the heap entries have together.
+func (t TopK) NameBytes() int { return len(view[byte](t.Sketch, t.header().extra)) }
+
 // SetHeapEntry stores an item at index i of the heap, without restoring the heap order.
 func (t TopK) SetHeapEntry(i int, item []byte, fingerprint, count uint32) {
 	s, l := t.State(), &t.HeapEntries()[i]

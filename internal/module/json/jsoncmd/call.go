@@ -18,10 +18,9 @@ const (
 
 // call is what a reader and a writer have in common: the running command, and its current path.
 type call struct {
-	ctx        *command.Ctx
-	out        *resp.Writer // ctx.W
-	replyStart int          // offset in out at which this command's reply begins
-	meter      meter
+	ctx   *command.Ctx
+	out   *resp.Writer // ctx.W
+	meter meter
 
 	path   jsonpath.Path
 	finder jsonpath.Finder
@@ -31,7 +30,6 @@ type call struct {
 func (c *call) begin(ctx *command.Ctx) {
 	c.ctx = ctx
 	c.out = ctx.W
-	c.replyStart = ctx.W.Mark()
 	c.meter.begin(ctx)
 	c.setBudget(ctx.Budget())
 
@@ -43,7 +41,7 @@ func (c *call) begin(ctx *command.Ctx) {
 // end takes back an unfinished reply if the command has failed. It reports whether c is small enough to be used again.
 func (c *call) end(err error) (reusable bool) {
 	if err != nil {
-		c.out.Buf = c.out.Buf[:c.replyStart]
+		c.out.Buf = c.out.Buf[:c.ctx.ReplyStart]
 	}
 	reusable = len(c.meter.usedKeys) <= maxKeptValues
 	clear(c.meter.usedKeys)
