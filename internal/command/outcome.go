@@ -19,7 +19,8 @@ type Outcome struct {
 	// Published is set if the effects must be replicated even though no data has changed. If there are no effects, it
 	// makes the client's WAIT cover everything propagated so far.
 	Published bool
-	// Starved is set if the command, or a part of it, has failed for lack of memory. A refusal by maxmemory is not meant.
+	// Starved is set if the command, or a part of it, has failed for lack of memory. A refusal by maxmemory is not
+	// meant.
 	Starved bool
 }
 

@@ -48,10 +48,11 @@ func CheckRoom(c *Ctx, size int) error {
 		c.Batch.Add(size)
 	}
 	isDue := size > budget.FreeBytes || c.Batch != nil && c.Batch.Due()
-	if !isDue || c.Replayed() {
+	if !isDue {
 		return nil
 	}
-	if !c.Settings.Memory.Fits(size, &c.meter.budget) {
+	// A replay is never refused. But it asks too, because that frees unused memory, as it did for the first run.
+	if !c.Settings.Memory.Fits(size, &c.meter.budget) && !c.Replayed() {
 		return budget.ErrMemory
 	}
 	c.Batch.Reset()

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
@@ -41,6 +42,7 @@ type Applier struct {
 type Stream struct {
 	applier *Applier
 	decoder batch.Decoder
+	drains  bool // the running call is Drain
 }
 
 // CommandError is the error of Apply for a command of the stream that has failed.
@@ -71,7 +73,7 @@ func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	}
 	link := e.Sessions.OpenPrimary(p, clock.Millis(e.Clock))
 	link.DB, a.pool.lead.s = db, link
-	a.current = &Stream{a, batch.Decoder{Table: e.Table, Databases: e.Keyspace.Databases(), DB: db}}
+	a.current = &Stream{applier: a, decoder: batch.Decoder{Table: e.Table, Databases: e.Keyspace.Databases(), DB: db}}
 	e.State.Changed() // the earlier stream may be waiting
 	return a.current
 }
@@ -107,6 +109,26 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 		}
 		ackWanted = ackWanted || b.AckWanted
 	}
+}
+
+// Drain is like Apply, but the consumed bytes are undefined afterwards. A large transaction then needs no more memory
+// than on the server that ran it, because it moves into the feed.
+func (s *Stream) Drain(input []byte) (consumed int, ackWanted bool, err error) {
+	s.drains = true
+	defer func() { s.drains = false }()
+	return s.Apply(input)
+}
+
+// Expect makes room for a unit of which size bytes have arrived, since it cannot be refused. The server that ran it had
+// time to free what earlier commands deleted. It also kept its backlog meanwhile, which is this server's margin.
+func (s *Stream) Expect(size int) {
+	e := s.applier.engine
+	if size <= budget.FreeBytes || e.Limiter.Limit() == 0 {
+		return
+	}
+	e.Feed.Expect(size)
+	e.Keyspace.AwaitFrees()
+	e.Limiter.Fits(int64(size))
 }
 
 // applyBatch applies the batch that input begins with, and returns how many bytes it relayed. A slow write or a group
@@ -164,7 +186,7 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 	defer a.owner.Unlock()
 	a.workerLock.Lock()
 	defer a.workerLock.Unlock()
-	if err := s.admit(); err != nil {
+	if err := s.admit(len(input)); err != nil {
 		return 0, err
 	}
 	run := a.pool.lead.runPreemptibly
@@ -185,14 +207,14 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 		run = a.pool.run
 	}
 	// Check again: other workers may have run while we freed memory or waited for their locks.
-	if err := s.admit(); err != nil {
+	if err := s.admit(len(input)); err != nil {
 		return 0, err
 	}
 	done, err = run(commands)
 	a.pool.publish()
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.pool.lead.s
-		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])
+		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End], s.drains)
 		link.DB, link.Active = last.DB, a.pool.lead.w.turn.now
 		link.Usage.NetIn += uint64(last.End - from)
 	}
@@ -205,7 +227,7 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 
 // admit returns nil if the stream may change data now, and otherwise ErrStopped or errHeld. The caller holds the worker
 // lock. Code that clears a cause of errHeld must call State.Changed to wake the stream.
-func (s *Stream) admit() error {
+func (s *Stream) admit(input int) error {
 	e := s.applier.engine
 	until, _ := e.State.PausedUntil()
 	// A member of a quorum group ignores CLIENT PAUSE here. It may be elected leader at any time, and could not serve
@@ -216,16 +238,19 @@ func (s *Stream) admit() error {
 		return ErrStopped
 	case e.State.Any(state.Stopping | state.Loading | state.WritesHeld | state.Congested),
 		paused,
-		s.applier.Stuck():
+		s.applier.stuck(input):
 		return errHeld
 	}
 	return nil
 }
 
 // Stuck reports whether streams wait for something that may last: the AOF cannot be written, or no memory is left.
-func (a *Applier) Stuck() bool {
+func (a *Applier) Stuck() bool { return a.stuck(0) }
+
+// stuck leaves out the bytes of the stream's input, which only applying them can free.
+func (a *Applier) stuck(input int) bool {
 	e := a.engine
 	diskFails := e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) &&
 		e.Persistence.AOFBroken()
-	return diskFails || e.Limiter.Exhausted()
+	return diskFails || e.Limiter.ExhaustedWithout(input)
 }

@@ -3,6 +3,7 @@ package exec
 import (
 	"bytes"
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 	"sync"
@@ -45,7 +46,7 @@ type applyWorker struct {
 
 func newApplyWorker(w *worker, failed func(*batch.Command, string) error) *applyWorker {
 	w.effects.muted, w.frame.ctx.Origin = true, command.FromReplay
-	w.settings.Replaying = true
+	w.settings.Replaying, w.frame.ctx.Batch = true, &w.batch
 	w.output.writer.Large = func(b []byte, end string) int { return len(b) + len(end) }
 	return &applyWorker{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
 }
@@ -189,11 +190,37 @@ func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err e
 	aw.w.messages.beforeEffects()
 	defer aw.finish(locked)
 	for i := range unit {
-		if err := aw.call(&unit[i], aw.findKeys(&unit[i])); err != nil {
+		if err := aw.callInTransaction(&unit[i]); err != nil {
 			return 0, err
+		}
+		if body := unit[i].Body; body != nil {
+			if err := aw.runBody(body); err != nil {
+				return 0, err
+			}
 		}
 	}
 	return len(unit), nil
+}
+
+// callInTransaction first has unused memory freed if room is short, since nobody else can until the transaction ends.
+func (aw *applyWorker) callInTransaction(cmd *batch.Command) error {
+	_ = command.CheckRoom(&aw.w.frame.ctx, argumentBytes(cmd.Argv))
+	return aw.call(cmd, aw.findKeys(cmd))
+}
+
+// runBody runs the commands of a long transaction, for which all partitions are locked.
+func (aw *applyWorker) runBody(body iter.Seq[*batch.Command]) error {
+	t := &aw.w.turn
+	since := t.clock.Mono()
+	for c := range body {
+		if err := aw.callInTransaction(c); err != nil {
+			return err
+		}
+		t.since = since
+		t.giveWay(t.clock.Mono())
+		since = t.since
+	}
+	return nil
 }
 
 // keysOf returns the keys of all commands, with only their hashes, and prefetches their buckets. The keys are valid

@@ -117,7 +117,7 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 		runs, err = conditionsHold(c)
 	}
 	if runs && q.Flags&command.DenyOOM != 0 {
-		err = command.CheckRoom(c, q.Bytes()+q.Overhead()+x.w.effects.copyOf(q.Bytes()))
+		err = command.CheckRoom(c, q.Growth()+x.w.effects.copyOf(q.Bytes()))
 	}
 	if err != nil {
 		return x.refused(s, c.Spec, err) // safe with partitions locked: no watches are left to end
@@ -147,9 +147,10 @@ func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finish
 	c.W.Array(len(queue.Commands))
 	began, acted, writes := source.Mono(), false, queue.Flags&(command.Write|command.MayReplicate) != 0
 	finished = true
-	for _, q := range queue.Commands {
+	for i, q := range queue.Commands {
 		earlierReplies := x.w.output.size()
 		if !x.run(s, q) {
+			queue.Done(i)
 			continue
 		}
 		acted = acted || hasActed(c)
@@ -161,6 +162,7 @@ func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finish
 		x.w.stats.Finished(c, s, now.Sub(began))
 		x.w.stats.Replied(c, s, x.w.output.size()) // as in Valkey: EXEC's reply so far
 		x.w.stats.Trace(c, s, x.w.output.size()-earlierReplies)
+		queue.Done(i)
 		// No reply leaves before the end, so the client's limit has to be checked on the way.
 		x.w.output.checkLimit()
 		x.w.turn.giveWay(now)
@@ -222,10 +224,12 @@ func (x *multiExecutor) noteUnseen(keys []keyspace.Key) {
 	}
 }
 
-// handlerFor refuses a write to a key that the transaction has failed to read, as DEL after LRANGE.
+// handlerFor refuses a write that does not fit after all, and one to a key that the transaction has failed to read, as
+// DEL after LRANGE.
 func (x *multiExecutor) handlerFor(c *command.Ctx) command.Handler {
 	isUnseen := func(k keyspace.Key) bool { return x.unseen[k.Hash] }
-	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) && slices.ContainsFunc(c.Keys, isUnseen) {
+	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) && slices.ContainsFunc(c.Keys, isUnseen) ||
+		c.Spec.Is(command.DenyOOM) && command.CheckRoom(c, argumentBytes(c.Argv)) != nil {
 		return func(*command.Ctx) error { return budget.ErrMemory }
 	}
 	return c.Spec.Run

@@ -166,10 +166,7 @@ func (sc *Script) checkRoom(spec *command.Spec, argv [][]byte) error {
 	if !sc.Wrote() && sc.w.admission.OutOfMemory() && !sc.outer.Replayed() && sc.w.NoRoom() {
 		return command.ErrOOM
 	}
-	size := 0
-	for _, arg := range argv {
-		size += len(arg) + session.ArgOverhead
-	}
+	size := argumentBytes(argv)
 	needed := sc.w.effects.copyOf(size)
 	if spec.Any(command.DenyOOM | command.MayAddData) {
 		needed += size
@@ -179,6 +176,14 @@ func (sc *Script) checkRoom(spec *command.Spec, argv [][]byte) error {
 		sc.starve()
 	}
 	return err
+}
+
+// argumentBytes returns about how much memory a copy of argv takes.
+func argumentBytes(argv [][]byte) (size int) {
+	for _, arg := range argv {
+		size += len(arg) + session.ArgOverhead
+	}
+	return size
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to

@@ -110,9 +110,13 @@ type Follow struct {
 
 // Apply runs committed effects. They start at the keyspace's current offset and end on a boundary between atomic units
 // of the feed. After an error, clients must not see the data. The driver owns the slice Effects, but not its bytes.
+//
+// A unit can have any size, so it may come in several jobs. The driver collects it, and the node keeps no copy.
 type Apply struct {
 	job
-	Effects [][]byte
+	Effects    [][]byte
+	Continues  bool // Effects follow what the driver has collected; otherwise it drops that
+	Unfinished bool // the driver only collects Effects
 }
 
 // Configure puts the shared settings and users into effect.

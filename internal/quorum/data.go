@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/quorum/wal"
@@ -46,14 +47,13 @@ type data struct {
 	job   Job // the running job, or nil
 
 	// offset is the end of the effects that the keyspace holds. In the states leading and unloaded it may hold more.
-	offset  uint64
-	read    cursor   // effects up to here are applied or being applied
-	applied position // effects up to here are applied
-	// unfinished buffers the effects of an incomplete atomic unit (read.partial), except for those before offset.
-	unfinished         [][]byte
-	caughtUp           bool   // the keyspace has reached Node.committed since the last load
-	needsSnapshotStart uint64 // minimum offset of the next snapshot to load, or 0
-	discarded          bool   // the keyspace is invalid, whatever the running job returns
+	offset             uint64
+	read               cursor   // effects up to here are applied or being applied
+	applied            position // effects up to here are applied
+	collecting         bool     // the driver has the beginning of the incomplete atomic unit (read.partial)
+	caughtUp           bool     // the keyspace has reached Node.committed since the last load
+	needsSnapshotStart uint64   // minimum offset of the next snapshot to load, or 0
+	discarded          bool     // the keyspace is invalid, whatever the running job returns
 
 	batchUntil time.Duration // small Apply jobs are delayed until this time
 	rescue     rescue
@@ -218,7 +218,7 @@ func (d *data) endRecovery(err error) {
 // unload moves to the state unloaded. The old data stay in memory until a Load has opened its snapshot.
 func (d *data) unload() {
 	d.offset = d.releasedOffset() // the operator's message about RescueFile quotes this offset
-	d.state, d.leadership, d.unfinished = unloaded, nil, nil
+	d.state, d.leadership = unloaded, nil
 	d.caughtUp, d.discarded = false, false
 	d.n.snapshots.invalidate()
 }
@@ -287,7 +287,7 @@ func (d *data) follow() {
 	}
 }
 
-// applyNext reads some committed entries, and starts an Apply job for the atomic units that they complete. It returns
+// applyNext reads some committed entries, and starts an Apply job for their effects. It returns
 // true if a later step has to retry, because file descriptors have run out or the log's directory is gone.
 func (d *data) applyNext() (blocked bool) {
 	n := d.n
@@ -300,40 +300,44 @@ func (d *data) applyNext() (blocked bool) {
 	if wal.IsTransient(err) || errors.Is(err, wal.ErrNoSpace) {
 		return true
 	}
-	var effects [][]byte
-	for i := 0; i < len(entries) && err == nil; i++ {
-		if entries[i].GetTerm() != d.read.term {
-			// A new leader never completes a unit that its predecessor has begun.
-			d.unfinished = nil
-		}
-		var found content
-		found, err = d.read.advance(entries[i])
-		d.collect(found.effects)
-		if d.read.partial == 0 {
-			effects, d.unfinished = append(effects, d.unfinished...), nil
-		}
+	var job Apply
+	if err == nil {
+		job, err = d.jobFor(entries)
 	}
 	switch {
 	case err != nil:
 		n.repairs.readFailed(err)
-	case len(effects) > 0:
-		d.batchUntil = n.now + applyPeriod
-		d.start(Apply{Effects: effects})
+	case len(job.Effects) > 0 || d.collecting:
+		d.batchUntil, d.collecting = n.now+applyPeriod, job.Unfinished
+		d.start(job)
 	default:
 		d.applied = d.read.whole
 	}
 	return false
 }
 
-// collect buffers the effects that were just read, and skips any that the keyspace already has: from a snapshot that
-// started after its log entry, or from this member's time as the leader. During a recovery it also skips effects beyond
-// the replay limit.
-func (d *data) collect(effects []byte) {
-	end := d.read.end + d.read.partial
-	start := end - uint64(len(effects))
-	if from, to := max(start, d.offset), min(end, d.n.founding.replayLimit()); from < to {
-		d.unfinished = append(d.unfinished, effects[from-start:to-start])
+// jobFor reads entries into a job, which has either whole units or a part of one.
+func (d *data) jobFor(entries []*pb.Entry) (job Apply, err error) {
+	job.Continues = d.collecting
+	for _, e := range entries {
+		if d.read.partial > 0 && e.GetTerm() != d.read.term {
+			job = Apply{} // a new leader never completes a unit that its predecessor has begun
+		}
+		next := effectsIn(e)
+		if d.read.partial == 0 && next.bytes != nil && !next.whole && (job.Continues || len(job.Effects) > 0) {
+			break
+		}
+		if _, err := d.read.advance(e); err != nil {
+			return job, err
+		}
+		// The keyspace may have some effects already: from a snapshot that started after its log entry, or from this
+		// member's time as the leader. A recovery also skips those beyond its limit.
+		if from, to := max(next.offset, d.offset), min(next.end(), d.n.founding.replayLimit()); from < to {
+			job.Effects = append(job.Effects, next.bytes[from-next.offset:to-next.offset])
+		}
 	}
+	job.Unfinished = d.read.partial > 0
+	return job, nil
 }
 
 // Done reports the end of the running Job.
@@ -388,7 +392,7 @@ func (d *data) loadEnded(r Result) {
 
 // restartAt says that the keyspace holds the effects before offset, and that the log continues after start.
 func (d *data) restartAt(start position, offset uint64) {
-	d.read, d.applied, d.offset, d.unfinished = newCursor(start), start, offset, nil
+	d.read, d.applied, d.offset, d.collecting = newCursor(start), start, offset, false
 }
 
 func (d *data) applyEnded(r Result) {
@@ -404,7 +408,7 @@ func (d *data) applyEnded(r Result) {
 		// A replay would run into the same effect again, so the next snapshot has to lie beyond it.
 		d.needsSnapshotStart = d.read.end
 	default:
-		d.offset, d.applied = min(d.read.end, d.n.founding.replayLimit()), d.read.whole
+		d.offset, d.applied = max(d.offset, min(d.read.end, d.n.founding.replayLimit())), d.read.whole
 		d.caughtUp = d.caughtUp || d.backlog() <= uint64(d.n.cfg.EntrySize)
 	}
 }

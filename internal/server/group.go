@@ -13,7 +13,6 @@ import (
 	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
@@ -73,7 +72,6 @@ func (s *Server) groupOptions() member.Options {
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
 		Credentials:   s.creds.forMembers,
 		Listen:        s.opt.listenForMembers,
-		MakeRoom:      s.makeRoomForEffects,
 		Replaying:     s.replayWhileServing,
 		Configured:    s.configureLinks,
 		Reread:        s.reread,
@@ -93,13 +91,6 @@ func (s *Server) reread() (*config.Store, *acl.Users, error) {
 	}
 	users := aclcmd.NewStore(s.commandRows(), cfg, s.opt.FS, func(logs.Level, string, ...any) {})
 	return cfg, users.Users, users.Start()
-}
-
-// makeRoomForEffects implements member.Options.MakeRoom.
-func (s *Server) makeRoomForEffects(bytes int) {
-	if s.limiter.Limit() > 0 && int64(bytes) > budget.FreeBytes {
-		s.limiter.Reclaim(int64(bytes))
-	}
 }
 
 func (s *Server) loadedScripts() persist.Scripts {

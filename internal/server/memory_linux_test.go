@@ -59,10 +59,10 @@ func TestScriptThatHasWrittenStopsAtTheMemoryLimit(t *testing.T) {
 
 func TestTransactionWithoutRoomChangesNothing(t *testing.T) {
 	t.Parallel()
-	_, c := startLimited(t)
+	_, c := startLimited(t, "--appendonly", "yes") // the effects are a second copy
 	value := testkit.Noise(1, 100_000)
 	c.MustDo("MULTI")
-	for i := range testMemoryLimit / 3 / len(value) {
+	for i := range testMemoryLimit / 2 / len(value) {
 		c.MustDo("SET", fmt.Sprint(i), value)
 	}
 	expectOOM(t, c.Do("EXEC"))

@@ -105,11 +105,11 @@ const smallReplies = `
 // onlyOK are the writes that cannot run on this test's server, with the reason. They answer with a status, which asks
 // for no memory.
 var onlyOK = map[string]string{
-	"migrate":            "needs another server",
-	"cluster|flushslot":  "needs a cluster",
-	"trimslots":          "needs a cluster",
-	"ft.dropmarked": "comes only from a primary or the server itself",
-	"bf.load":            "needs a dump",
-	"bf.loadchunk":       "needs a dump",
-	"cf.loadchunk":       "needs a dump",
+	"migrate":           "needs another server",
+	"cluster|flushslot": "needs a cluster",
+	"trimslots":         "needs a cluster",
+	"ft.dropmarked":     "comes only from a primary or the server itself",
+	"bf.load":           "needs a dump",
+	"bf.loadchunk":      "needs a dump",
+	"cf.loadchunk":      "needs a dump",
 }

@@ -186,11 +186,12 @@ func (r *overflowRig) check(call []string, size int) {
 		for _, after := range places {
 			reply, before := run(r, call, data, &starvation{spec, after})
 			r.starved.Store(nil)
+			isCut := len(reply.Elems) != len(whole.Elems) || len(reply.String()) < len(whole.String())*9/10
 			switch refused := reply.Cause() == "OOM"; {
 			case refused && r.state() != before:
 				r.t.Errorf("%.40q %s is refused after %d bytes, but has changed the data", call, name, after)
 			case refused:
-			case reply.IsError() || len(reply.Elems) != len(whole.Elems) || len(reply.String()) < len(whole.String())*9/10:
+			case reply.IsError() || isCut:
 				r.t.Errorf("%.40q %s, with memory for %d bytes, answers %.90q", call, name, after, reply)
 			case size == longText && (call[1] != "text" || name != "alone"): // that string is sent without a copy
 				r.t.Errorf("%.40q %s writes %d bytes into memory for %d", call, name, len(reply.String()), after)

@@ -92,6 +92,7 @@ type Queue struct {
 	Aborted       bool         // a command was refused, so EXEC will fail
 
 	bytes, args int
+	longest     int              // the most bytes of one command
 	held        []*bigbuf.Shared // references that keep the large arguments alive
 	text        arena[byte]      // storage for the bytes of the small arguments
 	words       arena[[]byte]    // storage for the Queued.Argv slices
@@ -100,8 +101,18 @@ type Queue struct {
 // Bytes returns the total length of the queued arguments.
 func (q *Queue) Bytes() int { return q.bytes }
 
-// Overhead returns about how much memory a copy of the queued arguments takes besides Bytes.
-func (q *Queue) Overhead() int { return q.args * ArgOverhead }
+// Growth returns about how much memory it takes to store the arguments. The data takes the place of the queue, so
+// that is their overhead, and a copy of one command.
+func (q *Queue) Growth() int { return q.args*ArgOverhead + q.longest }
+
+// Done frees command i, so that its memory can serve for the data of later ones. Those before it must be done.
+func (q *Queue) Done(i int) {
+	for range q.Commands[i].large {
+		q.held[0].Release()
+		q.held = q.held[1:]
+	}
+	q.Commands[i] = Queued{}
+}
 
 // arena hands out the parts of one buffer. When that is used up, it allocates each slice separately.
 type arena[t any] struct {
@@ -131,6 +142,8 @@ func (a *arena[t]) reset() arena[t] {
 type Queued struct {
 	Spec *command.Spec
 	Argv [][]byte // owned by the queue
+
+	large int // how many of Queue.held are its own
 }
 
 // largeArg is the size in bytes from which a queued argument stays off the Go heap.
@@ -138,7 +151,7 @@ const largeArg = bigbuf.Min / 2
 
 // Add appends a copy of a command line. Large arguments that lie in space are pinned instead.
 func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
-	size := 0
+	size, held, before := 0, len(q.held), q.bytes
 	for _, a := range argv {
 		q.bytes += len(a)
 		if len(a) < largeArg {
@@ -156,8 +169,8 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 		buf = append(buf, a...)
 		args[i] = buf[from:len(buf):len(buf)]
 	}
-	q.Commands = append(q.Commands, Queued{spec, args})
-	q.args += len(argv)
+	q.Commands = append(q.Commands, Queued{spec, args, len(q.held) - held})
+	q.args, q.longest = q.args+len(argv), max(q.longest, q.bytes-before)
 	q.Flags |= spec.Flags
 	q.Control = q.Control || !spec.Any(command.ReadOnly|command.Write)
 	q.AllPartitions = q.AllPartitions || spec.NeedsAllWhenNested(argv)

@@ -26,7 +26,7 @@ type jobs struct {
 	files       persist.Group
 	queue       chan quorum.Job
 	samples     *samples // spot checks of the data, which run between effects
-	buffer      []byte   // scratch space to concatenate the effects of log entries
+	buffer      []byte   // the effects of several log entries, from bigbuf; see collect
 
 	// These change with all partitions locked.
 	stream *exec.Stream // applies committed effects; nil unless the member follows
@@ -50,6 +50,7 @@ func (j *jobs) run() {
 	for {
 		select {
 		case <-d.tasks.ctx.Done():
+			j.dropBuffer()
 			return
 		case job := <-j.queue:
 			j.perform(job)
@@ -63,7 +64,7 @@ func (j *jobs) perform(job quorum.Job) {
 	var result quorum.Result
 	switch job := job.(type) {
 	case quorum.Apply:
-		result = j.apply(job.Effects)
+		result = j.apply(job)
 	case quorum.LoadFiles:
 		result.Err = j.loadFiles()
 	case quorum.Load:
@@ -136,6 +137,7 @@ func (j *jobs) loadFiles() error {
 
 func (j *jobs) load() (result quorum.Result) {
 	d := j.d
+	j.dropBuffer()
 	j.d.Background.StopTheWorld(j.dropData)
 	file, err := d.log.OpenSnapshot()
 	if err != nil { // the old keys are only hidden so far, and may be the last copy
@@ -199,18 +201,27 @@ func (j *jobs) follow(w *exec.World, job quorum.Follow) {
 
 var errUnfinishedUnit = errors.New("an entry ends within a command")
 
-func (j *jobs) apply(parts [][]byte) quorum.Result {
+func (j *jobs) apply(job quorum.Apply) quorum.Result {
 	j.d.Net.KeepAwake()
-	effects := parts[0]
-	if len(parts) > 1 {
-		effects = j.join(parts)
-		defer func() { j.buffer = bigbuf.FreeArray(j.buffer) }()
+	if !job.Continues {
+		j.dropBuffer()
 	}
-	consumed, _, err := j.stream.Apply(effects[:j.samples.dueAfter(len(effects))])
+	var effects []byte
+	apply := j.stream.Apply
+	if len(job.Effects) == 1 && !job.Continues && !job.Unfinished {
+		effects = job.Effects[0]
+	} else {
+		effects, apply = j.collect(job.Effects), j.stream.Drain
+	}
+	if job.Unfinished {
+		return quorum.Result{Offset: j.d.barrier.end()}
+	}
+	defer j.dropBuffer()
+	consumed, _, err := apply(effects[:j.samples.dueAfter(len(effects))])
 	if err == nil && consumed < len(effects) {
 		j.samples.compareIfDue()
 		effects = effects[consumed:]
-		consumed, _, err = j.stream.Apply(effects)
+		consumed, _, err = apply(effects)
 	}
 	if err == nil && consumed < len(effects) {
 		err = errUnfinishedUnit
@@ -221,24 +232,22 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 	return quorum.Result{Offset: j.d.barrier.end(), Err: err}
 }
 
-// join concatenates parts in j.buffer. A large buffer lies outside the Go heap, where the stale views that apply
-// workers leave in their slices would keep many old buffers alive.
-//
-// A committed write cannot be refused, so its copies in the keyspace and the feed need the memory that the parts have
-// taken. join therefore drops its references to the parts, and frees their memory if room is short.
-func (j *jobs) join(parts [][]byte) []byte {
-	size := 0
+// collect appends parts to j.buffer. That is the only copy of a large unit, as the feed is on the leader: it grows in
+// place, and then moves into the feed.
+func (j *jobs) collect(parts [][]byte) []byte {
 	for _, part := range parts {
-		size += len(part)
-	}
-	j.d.MakeRoom(size)
-	j.buffer = bigbuf.Array(j.buffer, size)[:0]
-	for _, part := range parts {
+		if size := len(j.buffer) + len(part); size > cap(j.buffer) {
+			j.buffer = bigbuf.Grow(j.buffer, 2*size)
+		}
 		j.buffer = append(j.buffer, part...)
 	}
-	clear(parts)
-	j.d.MakeRoom(2 * size)
+	j.stream.Expect(len(j.buffer))
 	return j.buffer
+}
+
+func (j *jobs) dropBuffer() {
+	bigbuf.Free(j.buffer[:0])
+	j.buffer = nil
 }
 
 func (j *jobs) leadAndPropose(job quorum.Lead) {

@@ -84,8 +84,6 @@ type Options struct {
 	Credentials func() transport.Credentials
 	// Listen opens the sockets for the other members. It logs its error.
 	Listen func(port int) ([]net.Listener, error)
-	// MakeRoom releases unused memory unless that many more bytes fit. It may block for a garbage collection.
-	MakeRoom func(bytes int)
 	// Replaying calls load, which may replay an AOF. The caller holds no worker lock.
 	Replaying func(load func() error) error
 	// Configured is called after the shared settings have been applied.

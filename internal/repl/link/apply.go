@@ -129,10 +129,9 @@ func (l *uplink) apply() error {
 		}
 		l.u.readEnd.Store(int64(d.Feed.End()) + int64(len(in.bytes)))
 		if len(in.bytes) > maxStreamBuffer {
-			// A large transaction cannot be refused, but unused memory can be released for it and its copy in the feed.
-			d.Limiter.Fits(2 * int64(len(in.bytes)))
+			l.stream.Expect(len(in.bytes))
 		}
-		consumed, ackWanted, err := l.stream.Apply(in.bytes)
+		consumed, ackWanted, err := l.stream.Drain(in.bytes)
 		if err != nil {
 			return l.applyFailed(err)
 		}

@@ -214,3 +214,26 @@ func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	testkit.NoError(t, <-next)
 	r.wantFeed("SET k new")
 }
+
+// A replica decodes such a transaction piece by piece.
+func TestLongTransactionIsAppliedWhole(t *testing.T) {
+	r := newReplica(t, 1)
+	long := "multi;" + strings.Repeat("incr a;", 20_000) + "select 1;" + strings.Repeat("incr a;", 30_000)
+	input := encode(t, "set b 1;"+long+"exec; incr a")
+	first, _, err := r.stream.Apply(input[:len(input)-100])
+	testkit.NoError(t, err)
+	c := r.dial().do("get b; get a", "1", "$-1")
+	rest, _, err := r.stream.Apply(input[first:])
+	if err != nil || first+rest != len(input) {
+		t.Fatalf("applied %d of %d bytes: %v", first+rest, len(input), err)
+	}
+	c.do("get a; select 1; get a", "20000", "OK", "30001")
+	if end := r.Feed.End(); end != uint64(len(input)) {
+		t.Errorf("the feed has %d of %d bytes", end, len(input))
+	}
+
+	if _, _, err := r.stream.Apply(encode(t, long+"unknown; exec")); err == nil {
+		t.Error("a transaction with an unknown command was accepted")
+	}
+	c.do("get a", "30001")
+}

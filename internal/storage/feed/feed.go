@@ -35,6 +35,7 @@ package feed
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -174,16 +175,19 @@ func (f *Feed) publish(at uint64) {
 // Relay adds bytes of the primary's stream unchanged. p ends with a whole command after
 // which database db is selected. Unlike Append it never adds a SELECT, so that the
 // offsets here are those of the primary.
-func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db, p) }
+func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db, p, false) }
 
 // RelayFrom appends bytes of the primary's stream like Relay. If p is large and allocated in space, it is pinned
-// instead of copied.
-func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
-	var large *bigbuf.Shared
+// instead of copied. If drain is set, p is undefined afterwards, and a huge p takes its memory only once.
+func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte, drain bool) (end uint64) {
+	var large []*bigbuf.Shared
 	if len(p) > partMin {
-		// Keep may have to copy p, which should not happen under the lock.
-		large = bigbuf.Keep(space, p)
-		defer large.Release()
+		large = share(space, p, drain && len(p) > drainMin) // a copy should not happen under the lock
+		defer func() {
+			for _, s := range large {
+				s.Release()
+			}
+		}()
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -196,13 +200,32 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 		f.end.Store(at)
 		return at
 	}
-	if large != nil {
-		at = f.putShared(at, large)
-	} else {
+	for _, s := range large {
+		at = f.putShared(at, s)
+	}
+	if large == nil {
 		at = f.put(at, p)
 	}
 	f.publish(at)
 	return at
+}
+
+// drainMin is the size in bytes from which giving back the pages of a buffer is worth having to fault them in again.
+const drainMin = 16 * chunkSize
+
+// share pins p, or else copies it in pieces, which the feed can free one by one.
+func share(space *offheap.Space, p []byte, drain bool) (pieces []*bigbuf.Shared) {
+	if s := bigbuf.Pin(space, p); s != nil {
+		return append(pieces, s)
+	}
+	_, mayBeAValue := space.Offset(p) // a key may have taken over the block
+	for piece := range slices.Chunk(p, chunkSize) {
+		pieces = append(pieces, bigbuf.Keep(nil, piece))
+		if drain && !mayBeAValue {
+			bigbuf.Discard(piece)
+		}
+	}
+	return pieces
 }
 
 // SnapshotPos returns the current end of the feed. With all partitions locked, this is the position of a snapshot
@@ -263,6 +286,12 @@ func (f *Feed) TrimBacklog(n uint64) {
 	f.backlog.Store(min(n, size))
 	f.settle()
 	f.backlog.Store(size)
+}
+
+// Expect frees the part of the backlog that n more bytes are going to push out.
+func (f *Feed) Expect(n int) {
+	size := f.backlog.Load()
+	f.TrimBacklog(size - min(size, uint64(n)))
 }
 
 // Retained returns how many bytes the feed holds for its readers and its backlog.

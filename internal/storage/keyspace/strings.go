@@ -109,9 +109,11 @@ func (s Strings) Edit(k Key, n int) []byte {
 // EditCost returns about how many bytes Strings.Edit allocates to make the string o, if it exists, n bytes long.
 func EditCost(o value.Object, exists bool, n int) int {
 	if exists && o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
-		if block, _ := o.Blob(); n <= o.Heap.Size(block) {
+		block, old := o.Blob()
+		if n <= o.Heap.Size(block) {
 			return 0
 		}
+		return o.Heap.MoveCost(block, old, grownSize(n))
 	}
 	return grownSize(n)
 }
@@ -144,10 +146,7 @@ func editBlob(l *location, o value.Object, n int) []byte {
 	h := l.part.heap
 	r, old := o.Blob()
 	if n > h.Size(r) {
-		next := h.AllocString(grownSize(n))
-		copy(h.Space().Bytes(next, old), h.Space().Bytes(r, old))
-		h.Free(r, offheap.Values)
-		r = next
+		r = h.MoveString(r, old, grownSize(n))
 	} else {
 		r = h.Writable(r, old) // a copy, if a reply or a snapshot has pinned the block
 	}

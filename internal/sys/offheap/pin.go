@@ -263,6 +263,37 @@ func (h *Heap) Writable(r Ref, n int) Ref {
 	return next
 }
 
+// MoveString returns a block of AllocString(size) with the first n bytes of block r, and frees r. A long string gives
+// back its old pages as it goes, so that it can grow although a second copy would not fit.
+func (h *Heap) MoveString(r Ref, n, size int) Ref {
+	s, next := h.space, h.AllocString(size)
+	from, to := s.Bytes(r, n), s.Bytes(next, n)
+	if h.movesInPieces(r, n) {
+		sp := s.span(s.spanOf(r))
+		for page := uint32(r >> refsPage); len(from) > chunkSize; page += chunkPages {
+			copy(to, from[:chunkSize])
+			from, to = from[chunkSize:], to[chunkSize:]
+			s.advise(releasePages, page, chunkPages)
+		}
+		sp.moved = true
+	}
+	copy(to, from)
+	h.Free(r, Values)
+	return next
+}
+
+// MoveCost returns how many more bytes MoveString needs at its peak.
+func (h *Heap) MoveCost(r Ref, n, size int) int {
+	if h.movesInPieces(r, n) {
+		return size - n + 2*chunkSize
+	}
+	return size
+}
+
+func (h *Heap) movesInPieces(r Ref, n int) bool {
+	return n >= 4*chunkSize && !h.lazy && !h.space.isPinned(h.space.spanOf(r))
+}
+
 func (s *Space) isPinned(i uint32) bool {
 	if !s.span(i).pinnable {
 		return false

@@ -405,9 +405,9 @@ func (s *Space) giveSpan(i uint32) {
 	sp := s.span(i)
 	s.inUse.Add(-int64(sp.pages) << pageShift)
 	sp.clean = false
-	if sp.pages >= 16*chunkPages { // too big to wait for the next scavenge
+	if sp.pages >= 16*chunkPages || sp.moved { // too big to wait for the next scavenge
 		s.advise(releasePages, sp.start, sp.pages)
-		sp.clean = true
+		sp.clean, sp.moved = true, false
 	}
 	s.giveFree(i)
 }

@@ -26,7 +26,8 @@ type span struct {
 	used     uint16 // slab: blocks in use
 	heap     uint16 // slab and large: the heap that allocated it
 	blocks   uint16 // slab: capacity in blocks
-	_        [2]byte
+	moved    bool   // large span: Heap.MoveString has returned its pages to the system
+	_        [1]byte
 }
 
 // list is a doubly linked list of spans.

@@ -27,6 +27,7 @@ type keyspace struct {
 	shared *quorum.Shared
 
 	job, lastJob quorum.Job
+	collected    []byte        // the beginning of a unit, from Apply jobs
 	heldUntil    time.Duration // a local client's script keeps jobs from ending until then, or until a fence
 	visible      bool          // local clients may read
 	recovering   bool          // an operator has allowed it to show what may not be committed
@@ -108,7 +109,13 @@ func (k *keyspace) work() (r quorum.Result) {
 	case quorum.Follow:
 		k.follow(j)
 	case quorum.Apply:
-		r.Err = k.apply(slices.Concat(j.Effects...))
+		if !j.Continues {
+			k.collected = nil
+		}
+		k.collected = append(k.collected, slices.Concat(j.Effects...)...)
+		if !j.Unfinished {
+			r.Err, k.collected = k.apply(k.collected), nil
+		}
 		r.Offset = k.offset()
 	case quorum.Configure:
 		k.shared = j.Shared

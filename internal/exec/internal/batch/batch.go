@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"iter"
 	"math"
-	"slices"
 	"strings"
 
 	"sigrun/internal/base/num"
@@ -40,6 +39,10 @@ type Command struct {
 	Kind Kind
 
 	Offset int64 // the command's file offset, if it comes from an AOF
+
+	// Body is set in the MULTI of a long transaction, which its EXEC follows at once. It decodes the commands between
+	// them one by one, since all together would take several times the memory of the input.
+	Body iter.Seq[*Command]
 }
 
 // Batch is a sequence of whole units, that is, single commands and complete transactions.
@@ -78,15 +81,17 @@ type Decoder struct {
 	Databases int // number of databases on this server
 	DB        int // the selected database at the start of the next input
 
-	commands                     []Command
-	args                         [][]byte
-	parser                       resp.Parser
-	scanned                      int // bytes of whole commands in the unfinished transaction that the input begins with
-	scannedCommands, scannedArgs int // how many commands and arguments those bytes have
+	commands []Command
+	args     [][]byte
+	parser   resp.Parser
+	scanned  int // bytes of whole commands in the unfinished transaction that the input begins with
+	// scannedArgs is how many arguments those bytes have, and scannedDB is the database that they leave selected.
+	scannedArgs, scannedDB int
 }
 
 var (
 	errIncomplete = errors.New("the unit has not arrived in full")
+	errLong       = errors.New("the transaction is too long to decode at once")
 	errNotArray   = errors.New("protocol error: a command is not an array of strings")
 	errNesting    = errors.New("MULTI and EXEC do not match")
 )
@@ -97,8 +102,16 @@ var (
 // has returned all units before the bad one.
 func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
 	d.reset()
-	if d.scanned > 0 && !d.scanToExec(input) {
-		return Batch{}, nil
+	if d.scanned > 0 {
+		exec, err := d.scanToExec(input)
+		switch {
+		case err == errIncomplete:
+			return Batch{}, nil
+		case err != nil:
+			return Batch{}, err
+		case d.scannedArgs > maxKept:
+			return d.long(input, exec), nil
+		}
 	}
 	var b Batch
 	for pos := 0; pos < len(input) && len(d.commands) < limit; {
@@ -107,9 +120,12 @@ func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
 		case pos > 0 && (err != nil || allPartitions != b.AllPartitions):
 			d.parser.Reset() // the next call starts this unit again
 			return b, nil
-		case err == errIncomplete:
+		case err == errIncomplete || err == errLong:
 			if n := len(d.commands); n > 0 {
-				d.scanned, d.scannedCommands, d.scannedArgs = d.commands[n-1].End, n, len(d.args)
+				d.scanned, d.scannedDB, d.scannedArgs = d.commands[n-1].End, d.commands[n-1].DB, len(d.args)
+			}
+			if err == errLong {
+				return d.Next(input, limit)
 			}
 			return b, nil
 		case err != nil:
@@ -131,7 +147,8 @@ func (d *Decoder) Arriving() (from, to int) {
 	return d.parser.Value()
 }
 
-// maxKept is the largest capacity of the argument slice that a Decoder keeps between batches.
+// maxKept is the largest capacity of the argument slice that a Decoder keeps between batches. A transaction with more
+// arguments is long.
 const maxKept = 32 << 10
 
 // reset forgets the last batch. Its views must not keep a large input alive.
@@ -143,29 +160,46 @@ func (d *Decoder) reset() {
 	}
 }
 
-// scanToExec continues through an unfinished transaction. It reports whether it has met EXEC
-// or an error, so that decoding the transaction is worthwhile.
-func (d *Decoder) scanToExec(input []byte) bool {
+// scanToExec continues through an unfinished transaction, and returns its EXEC, without arguments.
+func (d *Decoder) scanToExec(input []byte) (exec Command, err error) {
 	for {
-		c := Command{End: d.scanned}
+		c := Command{End: d.scanned, DB: d.scannedDB}
 		err := d.decode(input, &c)
+		d.scannedArgs += len(c.Argv)
 		d.reset()
-		if err == nil {
-			d.scannedCommands++
-			d.scannedArgs += len(c.Argv)
-		}
 		switch {
-		case err == errIncomplete:
-			return false
-		case err != nil || c.Kind == Exec:
-			// Growing step by step would take five times the memory, since commands refer to the old arrays.
-			d.commands, d.args = slices.Grow(d.commands, d.scannedCommands), slices.Grow(d.args, d.scannedArgs)
-			d.scanned = 0
-			d.parser.Reset()
-			return true
+		case err != nil:
+			return c, err
+		case c.Kind == Multi:
+			return c, errNesting
+		case c.Kind == Exec:
+			d.scanned, c.Argv = 0, execArgv
+			return c, nil
 		}
-		d.scanned = c.End
+		d.scanned, d.scannedDB = c.End, c.DB
 	}
+}
+
+var execArgv = [][]byte{[]byte("EXEC")}
+
+// long returns the batch for the long transaction that input begins with, which scanToExec has checked.
+func (d *Decoder) long(input []byte, exec Command) Batch {
+	multi := Command{DB: d.DB}
+	_ = d.decode(input, &multi)
+	first := multi
+	multi.Body = func(yield func(*Command) bool) {
+		inner, c := Decoder{Table: d.Table, Databases: d.Databases}, first
+		for {
+			inner.reset()
+			c = Command{End: c.End, DB: c.DB}
+			_ = inner.decode(input, &c)
+			if c.Kind == Exec || !yield(&c) {
+				return
+			}
+		}
+	}
+	d.DB = exec.DB
+	return Batch{Commands: []Command{multi, exec}, AllPartitions: true, AckWanted: true}
 }
 
 // unit decodes the command or transaction at input[pos:], and appends its fully received commands to d.commands.
@@ -194,6 +228,9 @@ func (d *Decoder) unit(input []byte, pos int) (allPartitions, ack bool, err erro
 		pos, db = c.End, c.DB
 		if !inMulti {
 			return allPartitions, ack, nil
+		}
+		if len(d.args) > maxKept {
+			return false, false, errLong
 		}
 	}
 }
