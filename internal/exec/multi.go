@@ -81,16 +81,15 @@ func (x *multiExecutor) refused(s *session.Session, spec *command.Spec, err erro
 		if _, ok := err.(command.RouteError); ok {
 			return err
 		}
-		return errDiscarded(err)
+		return errDiscarded(strings.TrimPrefix(err.Error(), "ERR "))
 	case s.Is(session.InMulti):
 		s.Multi.Queue.Abort()
 	}
 	return err
 }
 
-func errDiscarded(cause error) error {
-	text := strings.TrimPrefix(cause.Error(), "ERR ")
-	return command.ReplyError("EXECABORT Transaction discarded because of: " + text)
+func errDiscarded(cause string) error {
+	return command.ReplyError("EXECABORT Transaction discarded because of: " + cause)
 }
 
 func (x *multiExecutor) discard(c *command.Ctx, s *session.Session) error {

@@ -170,7 +170,7 @@ func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finish
 		began = max(now, x.w.turn.since)
 	}
 	if !finished && acted {
-		x.w.takeBack(s, errDiscarded(budget.ErrMemory), "a transaction that has written ran out of memory")
+		x.w.takeBack(s, errDiscarded(budget.ErrMemory.Error()), "a transaction that has written ran out of memory")
 	}
 	x.w.effects.endTransaction(s)
 	x.w.turn.command, x.unseen = outer, nil

@@ -51,7 +51,7 @@ func (sc *Script) hasEffects() bool { return sc.changes > 0 || sc.outer.Outcome.
 // transaction.
 func (sc *Script) Discard(reply error) {
 	if sc.outer.Nested() {
-		reply = errDiscarded(reply)
+		reply = errDiscarded(reply.Error())
 	}
 	if sc.hasEffects() {
 		sc.w.takeBack(sc.session, reply, "a script that has written was killed")

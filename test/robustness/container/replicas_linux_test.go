@@ -146,6 +146,10 @@ func growingWrites(tr *trial) {
 			leader.topUp()
 		}
 		group.Converge()
+		for _, s := range tr.servers { // a leader that has taken a script back has closed all clients
+			s.ordinary = s.connect()
+		}
+		leader.ordinary = group.Members[0].Public.Dial()
 		if size == step || size >= tr.limit/2 {
 			tr.Errorf("the leader's limit for a %s is at %d MiB", name, size/mb)
 		}
@@ -183,6 +187,7 @@ func (s *server) accepts(group *harness.Group, requests [][]string) bool {
 	if last.IsError() && !isRefused {
 		s.tr.Fatalf("a large write got %s", last)
 	}
+	_, _ = c.TryDo("PING") // waits for a leader that steps down
 	return !isRefused
 }
 
