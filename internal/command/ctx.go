@@ -189,7 +189,7 @@ func (c *Ctx) decode(o value.Object) (_ value.Object, ok bool, err error) {
 // Mutate opens k for writing into m, which is a parameter to avoid a copy. It returns ErrWrongType for another type,
 // and counts no miss.
 func (c *Ctx) Mutate(m *keyspace.Mutable, k keyspace.Key, is func(value.Object) bool) (ok bool, err error) {
-	if ok = m.OpenFor(c.Tx, k, c.Spec.Is(DenyOOM)); ok && !is(m.Object) {
+	if ok = m.Open(c.Tx, k); ok && !is(m.Object) {
 		return false, ErrWrongType
 	}
 	return ok, nil

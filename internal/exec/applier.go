@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
@@ -191,7 +192,7 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 	}
 	run := a.pool.lead.runPreemptibly
 	tx := a.pool.lead.w.tx
-	tx.MakeRoom(keyspace.RoomForStream)
+	tx.MakeRoom(memory.Stream)
 	b.Commands = a.pool.lead.fetchCold(ahead, b.Commands)
 	commands := b.Commands[:a.pool.slow.quickPrefix(b.Commands)]
 	switch {

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/internal/batch"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
 )
@@ -117,7 +118,7 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 // run applies commands in one turn. They must consist of whole units: single commands or complete transactions. After
 // an error, done is the number of commands before the unit that failed. The caller holds the worker lock.
 //
-// With a tier, a short command can recall a large value. So the turn may end after any unit, and the caller makes room.
+// A short command can make or recall a large value. So the turn may end after any unit, and the caller makes room.
 func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.prepareTurn(nil)
@@ -178,9 +179,9 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 	return len(w.window.requests), nil
 }
 
-// needsRoom reports whether the turn should end so that values can go to the tier.
+// needsRoom reports whether the turn should end so that the caller can make room.
 func (aw *applyWorker) needsRoom() bool {
-	return aw.w.tx.Tiered() && aw.w.tx.Usage.GrownSince(aw.usedAtStart)
+	return aw.w.engine.State.Any(state.MemoryLimit) && aw.w.tx.Usage.GrownSince(aw.usedAtStart)
 }
 
 // runTransaction runs the transaction that commands begins with.

@@ -110,6 +110,9 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 	if tiered {
 		wantedValues = c.Tx.Cold().Want(c.Spec.NeedsValues(c.Argv))
 	}
+	if c.Nested() {
+		c.Tx.BeginUnadmitted()
+	}
 	var err error
 	c.ReplyStart = len(c.W.Buf)
 	if containable(c.Spec) {

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/internal/batch"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 )
@@ -123,7 +124,7 @@ func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 		n, _ := aw.replayTurn(aw.fetchCold(&ahead, commands[done:])) // noteFailure stops no apply worker
 		done += n
 		ahead.advance(n)
-		w.tx.MakeRoom(keyspace.RoomForLoad)
+		w.tx.MakeRoom(memory.Loader)
 	}
 	return done, nil
 }

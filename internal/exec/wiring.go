@@ -75,10 +75,27 @@ func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *f
 }
 
 // MakeRoom implements admission.Worker. Notifications about evicted keys are delivered before the reply.
-func (w *worker) MakeRoom() (enough bool, wait *command.Wait) {
-	enough, wait = w.engine.Evictor.Evict(&w.frame.ctx, w.sampler)
+func (w *worker) MakeRoom(r *admission.Request) (enough bool, wait *command.Wait) {
+	w.tx.Select(r.Session.DB)
+	enough, wait = w.engine.Evictor.Evict(&w.frame.ctx, w.sampler, needOf(r))
 	w.messages.mailbox.deliver()
 	return enough, wait
+}
+
+// needOf returns the size of a large request that may store its arguments, or else 0. As in Valkey, the commands that a
+// transaction has queued count too.
+func needOf(r *admission.Request) int64 {
+	if !r.Any(command.DenyOOM) && (!r.Spec.RunsScript() || r.Spec.Is(command.ReadOnly)) {
+		return 0
+	}
+	_, size := r.Session.Multi.Queued()
+	for _, arg := range r.Argv {
+		size += len(arg)
+	}
+	if size <= largeInput {
+		return 0
+	}
+	return int64(size)
 }
 
 // Authorize implements admission.Worker.
@@ -89,19 +106,8 @@ func (w *worker) Authorize(r *admission.Request, db int, in acl.Context) (acl.De
 // TierFails implements admission.Worker.
 func (w *worker) TierFails() bool { return w.engine.Host.Tier.State() == stats.TierFailing }
 
-// NoRoom implements admission.Worker. Data that is itself the cause stops half a reserve early, because loading it
-// again takes a little more memory.
-func (w *worker) NoRoom() bool {
-	limiter := w.engine.Limiter
-	if !limiter.Short() {
-		return false
-	}
-	var margin int64
-	if w.engine.Host.Meter.Limited() > limiter.Capacity() {
-		margin = limiter.Reserve() / 2
-	}
-	return limiter.Room() < margin && limiter.Reclaim(margin) < margin
-}
+// NoRoom implements admission.Worker.
+func (w *worker) NoRoom() bool { return w.engine.Limiter.NoRoom(w.engine.Host.Meter.Limited) }
 
 // DiskError implements admission.Worker.
 func (w *worker) DiskError() error { return w.engine.Persistence.DiskError() }

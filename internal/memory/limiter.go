@@ -1,24 +1,6 @@
-// Package memory knows how much memory the process may have, and how much of that is left.
-//
-// The obvious design gives each use of memory a limit of its own. But the container then has to hold the sum of worst
-// cases that never meet, and any use that nobody has counted breaks the bound. So there is one limit, and one figure
-// that everybody looks at. That figure comes from the kernel, which misses nothing, and so no allocator counts for it.
-//
-//	0                                     Capacity                                 Limit
-//	| data ...............................|  reserve  |  reserve  |  reserve  |  reserve  |
-//	                                                              Short       Exhausted
-//
-// The last reserve is never handed out. It holds the program's code, which the kernel would otherwise have to read
-// again and again, and what is allocated between two measurements. The room is what lies below it. While less than one
-// reserve of room is left, memory is short, and package server/governor acts on that.
-//
-// Without a container and without memory-limit, nothing is enforced: memory is never short, and everything fits.
-//
-// All sizes are in bytes.
 package memory
 
 import (
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,8 +8,17 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// Limiter compares the memory of the process with its limit. The zero value enforces nothing. Set the fields before
-// calling Configure; the methods are then safe for concurrent use.
+// Limiter compares the memory of the process with its limit.
+//
+//	0                                     Capacity                                 Limit
+//	| data ...............................|  reserve  |  reserve  |  reserve  |  reserve  |
+//	                                                              Short       Exhausted
+//
+// The last reserve is never handed out. It holds the program's code, which the kernel would otherwise have to read
+// again and again, and what is allocated between two measurements. The room is what lies below it.
+//
+// The zero value enforces nothing: memory is never short, and everything fits. Set the fields before calling Configure;
+// the methods are then safe for concurrent use.
 type Limiter struct {
 	// Measure returns the memory that counts against the limit, and that the kernel cannot take back.
 	Measure func() int64
@@ -58,12 +49,6 @@ const (
 	exhausted
 )
 
-// The reserve is minReserve plus 1/reserveDivisor of the limit, which covers the page tables among other things.
-const minReserve, reserveDivisor = 8 << 20, 128
-
-// GracePeriod is how long the cause of a shortage may go without progress before it is dropped.
-const GracePeriod = time.Second
-
 // Configure sets the limit. If enforced is false, limit is just the size of the machine.
 func (l *Limiter) Configure(limit int64, enforced bool) {
 	l.limit.Store(limit)
@@ -82,40 +67,29 @@ func (l *Limiter) Limit() int64 {
 // Size returns the limit, or the size of the machine if none is enforced.
 func (l *Limiter) Size() int64 { return l.limit.Load() }
 
-// Reserve returns the unit of the package comment's picture. It is 10 MiB for a limit of 256 MiB.
-func (l *Limiter) Reserve() int64 {
-	limit := l.limit.Load()
-	return min(minReserve+limit/reserveDivisor, limit/8)
-}
+// Reserve returns the unit of the picture above.
+func (l *Limiter) Reserve() int64 { return reserveOf(l.Size()) }
 
 // Negligible returns the size below which a buffer or a queue is not to blame for a shortage.
-func (l *Limiter) Negligible() int64 { return l.Reserve() / 4 }
+func (l *Limiter) Negligible() int64 { return negligibleOf(l.Size()) }
 
 // Capacity returns the most data that the limit allows, or 0 if no limit is enforced.
-func (l *Limiter) Capacity() int64 { return max(l.Limit()-4*l.Reserve(), 0) }
+func (l *Limiter) Capacity() int64 { return capacityOf(l.Limit()) }
 
-// CapExcess returns by how much data may exceed its limit maxMemory for a moment: by excess, but by no more than one
-// reserve beyond Capacity, so that the data can always be loaded again.
-func (l *Limiter) CapExcess(maxMemory, excess int64) int64 {
-	if l.Limit() == 0 {
-		return excess
+// DataLimit returns the setting maxMemory, or the Capacity if that is less. It is 0 if there is neither.
+func (l *Limiter) DataLimit(maxMemory uint64) int64 {
+	limit, capacity := int64(min(maxMemory, Unlimited)), l.Capacity()
+	if limit == 0 || capacity == 0 {
+		return max(limit, capacity)
 	}
-	return min(excess, l.Capacity()+l.Reserve()-maxMemory)
+	return min(limit, capacity)
 }
-
-// Overshoot returns by how much data may exceed its limit maxMemory while compression or eviction catches up.
-func (l *Limiter) Overshoot(maxMemory int64) int64 {
-	return l.CapExcess(maxMemory, max(maxMemory/16, 1<<20))
-}
-
-// LimitFor returns the lowest limit whose Capacity is at least data.
-func LimitFor(data int64) int64 { return (data + 4*minReserve) / (reserveDivisor - 4) * reserveDivisor }
 
 // Room returns the memory that was left at the last measurement. It is negative while memory is exhausted. Without an
 // enforced limit it is half of what the process leaves of the machine, since other processes need memory too.
 func (l *Limiter) Room() int64 {
 	if l.Measure == nil {
-		return math.MaxInt64 >> 4
+		return Unlimited
 	}
 	return l.room.Load()
 }
@@ -205,3 +179,33 @@ func (l *Limiter) Critical() bool { return l.Room() < -l.Reserve()/2 }
 // Fits reports whether size more bytes stay within the limit. It is always true if no limit is enforced. Like
 // Reclaim, it may collect garbage.
 func (l *Limiter) Fits(size int64) bool { return !l.enforced.Load() || size <= l.Available(size) }
+
+// NoRoom reports whether the limit allows no more data. Data that is itself the cause stops half a reserve early,
+// because loading it again takes a little more memory. data returns its size.
+func (l *Limiter) NoRoom(data func() int64) bool {
+	if !l.Short() {
+		return false
+	}
+	var margin int64
+	if data() > l.Capacity() {
+		margin = l.Reserve() / 2
+	}
+	return l.Room() < margin && l.Reclaim(margin) < margin
+}
+
+// FitsLoad reports whether a load may have size more bytes. A running server stops growing when its memory is
+// exhausted. A load may take half a reserve more, so that whatever has run can be loaded again.
+func (l *Limiter) FitsLoad(size int64) bool {
+	if !l.enforced.Load() {
+		return true
+	}
+	l.Poll()
+	if size > 0 { // Poll only keeps the room fresh enough for small steps
+		l.Refresh()
+	}
+	needed := size - l.Reserve()/2
+	return needed <= l.Room() || needed <= l.Reclaim(needed)
+}
+
+// Surplus returns how much the process can grow before memory is short, once unused memory has been released.
+func (l *Limiter) Surplus() int64 { return l.Reclaim(l.Reserve()) - l.Reserve() }

@@ -84,11 +84,11 @@ func TestLimitForHoldsTheData(t *testing.T) {
 
 func TestExcessStaysLoadable(t *testing.T) {
 	p := newProcess(true)
-	if got := p.CapExcess(100*mb, 50*mb); got != 50*mb {
-		t.Errorf("an excess that fits was capped at %d", got)
-	}
-	if got := p.CapExcess(p.Capacity(), 50*mb); got != p.Reserve() {
-		t.Errorf("a full server may exceed its limit by %d, want %d", got, p.Reserve())
+	for maxMemory, want := range map[int64]int64{64 * mb: 24 * mb, p.Capacity(): p.Reserve()} {
+		u := Usage{Machine: p.Limit(), Enforced: true, MaxMemory: maxMemory, Used: maxMemory}
+		if got := u.DataRoom(); got != want {
+			t.Errorf("a full server may exceed its limit of %d by %d, want %d", maxMemory, got, want)
+		}
 	}
 }
 

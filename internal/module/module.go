@@ -25,7 +25,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/memory/budget"
+	"sigrun/internal/memory"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
@@ -83,7 +83,7 @@ type Env struct {
 	Panics   *contain.Panics // nil if every panic ends the process
 
 	// Memory returns the server's current memory usage. It can be called on any goroutine.
-	Memory func() budget.Usage
+	Memory func() memory.Usage
 	// Account adds to used_memory what the module holds on the Go heap. bytes is the change, and may be negative. It
 	// can be called on any goroutine.
 	Account func(bytes int64)

@@ -139,7 +139,7 @@ func (im *importer) room() int64 {
 		room = im.opt.FreeMemory() - im.opt.Limiter.Reserve() + im.opt.Keyspace.Space().Idle()
 	}
 	if im.opt.Limiter.Limit() > 0 {
-		room = min(room, im.opt.Limiter.Reclaim(im.opt.Limiter.Reserve())-im.opt.Limiter.Reserve())
+		room = min(room, im.opt.Limiter.Surplus())
 	}
 	limit := int64(im.opt.Config.Uint(config.MaxMemory))
 	if limit > 0 && !im.opt.Config.Bool(config.ReplicaIgnoreMaxMemory) {

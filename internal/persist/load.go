@@ -119,7 +119,7 @@ func (l *loader) loadRDB() error {
 			"Restore it, or delete it to start without data.", path)
 		return errEmptyFile
 	}
-	l.mayEvict = l.Evict != nil
+	l.mayEvict = true
 	position, err := l.loadFile(f, false)
 	l.mayEvict = false
 	if evicted := l.evictedKeys.Load(); evicted > 0 {
@@ -208,7 +208,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 			keys.Stage(to.staging)
 		}
 		if l.mayEvict {
-			keys.Evict = l.evict
+			keys.Evicted = &l.evictedKeys
 		}
 		return sink{keys, l, to.libraries, to.modules, to.openSlots, to.group}
 	}

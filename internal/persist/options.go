@@ -59,9 +59,6 @@ type Options struct {
 	Alive func(pid int) bool
 	// Limiter ends a load whose data does not fit. It may be nil.
 	Limiter *memory.Limiter
-	// Evict, unless nil, evicts keys if memory is short and maxmemory-policy allows it. It is called while a snapshot
-	// is loaded at the start, with the worker lock of tx held and no partition locked.
-	Evict func(tx *keyspace.Txn)
 	// FreeMemory returns how many more bytes the process can use. It is nil if that cannot be known.
 	FreeMemory func() int64
 	// CPUs is the number of goroutines that load an RDB in parallel, in addition to the one that reads the file.

@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"sigrun/internal/memory"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -14,21 +13,12 @@ import (
 var errDoesNotFit = errors.New("the data does not fit into the memory limit")
 
 // checkRoom returns an error that names the memory needed, if the load cannot have size more bytes.
-//
-// A running server stops growing when its memory is exhausted. A load may take half a reserve more, so that whatever
-// has run can be loaded again.
 func (l *loader) checkRoom(size int) error {
-	limiter := l.Limiter
-	limiter.Poll()
-	if size > 0 && limiter.Limit() > 0 { // Poll only keeps the room fresh enough for small steps
-		limiter.Refresh()
-	}
-	needed := int64(size) - limiter.Reserve()/2
-	if limiter.Limit() == 0 || needed <= limiter.Room() || needed <= limiter.Reclaim(needed) {
+	if l.Limiter.FitsLoad(int64(size)) {
 		return nil
 	}
 	return fmt.Errorf("%w of %d MB, and needs a memory limit of about %d MB",
-		errDoesNotFit, limiter.Limit()>>20, l.neededLimit(size)>>20)
+		errDoesNotFit, l.Limiter.Limit()>>20, l.neededLimit(size)>>20)
 }
 
 // neededLimit estimates the memory limit that the whole load needs, from the part that has been read. size is that of
@@ -40,15 +30,6 @@ func (l *loader) neededLimit(size int) int64 {
 	const errorOfEstimate = 1.1
 	data := int64(float64(l.Keyspace.Space().InUse())/share) + 2*int64(size)
 	return memory.LimitFor(int64(errorOfEstimate * float64(max(data, l.Limiter.Capacity()))))
-}
-
-// evict calls Options.Evict, and counts the evicted keys.
-func (l *loader) evict(tx *keyspace.Txn) {
-	before := tx.Stats.Evicted
-	l.Evict(tx)
-	if tx.Stats.Evicted != before {
-		l.evictedKeys.Add(int64(tx.Stats.Evicted - before))
-	}
 }
 
 // roomChecker calls checkRoom before each read. A check between two keys would come too late for a huge value.

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
@@ -77,9 +78,10 @@ func (s *Server) buildStorage() (err error) {
 		return errors.Join(err, s.closeStorage())
 	}
 	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: event.NewWakeup()}
+	s.evictor.reclaimer = defrag.New(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.toleratedGaps)
 	s.evictor.compressor = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
-		Limiter: s.limiter, OwnProcess: s.opt.OwnProcess,
+		Usage: s.evictor.usage, OwnProcess: s.opt.OwnProcess,
 	})
 	s.walker = &prefixes.Walker{
 		Keyspace: s.ks,
@@ -89,7 +91,7 @@ func (s *Server) buildStorage() (err error) {
 		},
 		Loading: func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
 	}
-	s.pool = newMemoryPool(s.core, s.evictor)
+	s.pool = &budget.Pool{Limiter: s.limiter, Usage: s.evictor.usage}
 	return nil
 }
 
@@ -206,12 +208,13 @@ func (s *Server) buildServices() {
 	})
 	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
-	s.evictor.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.fragmentationLimit)
-	s.ks.Reclaim = s.evictor.reclaimReplay
-	s.evictor.compressor.Start(s.evictor.reclaimer.Settle)
 	s.evictor.offloader = s.tier.start(func() int64 {
-		return s.evictor.reservations.goal(s.evictor.limit.Load()).bytes
+		reserved, _ := s.evictor.reservations.current()
+		return s.evictor.limit.Bytes() - reserved
 	})
+	s.ks.Reclaim, s.ks.Relieve = s.evictor.makeRoomForReplay, s.evictor.relieve
+	s.evictor.reclaimer.Start()
+	s.evictor.compressor.Start(s.evictor.reclaimer.Settle)
 	s.governor = s.newGovernor()
 	s.limiter.Tightened = s.governor.Tightened
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
@@ -238,7 +241,6 @@ func (s *Server) persistOptions() persist.Options {
 		Alive:      alive,
 		Limiter:    s.limiter,
 		FreeMemory: s.host.Machine.Free,
-		Evict:      s.evictor.evictForLoad,
 		CPUs:       s.cpus,
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/hotkeys"
@@ -313,24 +314,27 @@ func (k *housekeeper) searchLargeKeys() {
 }
 
 // evict finishes the evictions that commands had no time for, and frees the memory that a waiting write has reserved.
-// It waits for a slow command or the disk tier only if there is such a reservation. Otherwise it leaves the rest to the
+// It waits only if there is such a reservation. Otherwise it leaves the rest to the
 // next command or round.
 func (k *housekeeper) evict() {
-	reserved := k.evictor.reservations.take()
+	reserved, caller := k.evictor.reservations.take(), memory.Housekeeper
+	if reserved {
+		caller = memory.Reserver
+	}
 	expiredOrEvicted := false
-	last := outOfTime
+	last := memory.Verdict{Step: memory.Run, Behind: true}
 	aging := &k.s.ks.Manager.Aging
 	var age thread.Age
-	for last == outOfTime || (last == stalled || last == offloading) && reserved {
-		if last == offloading {
-			k.evictor.offloader.Await()
-		}
-		if last == stalled {
+	for last.Behind || last.Step == memory.Wait && reserved {
+		if last.Awaited == memory.Evict {
 			aging.Refused(&age) // slow commands that overlap must not starve the write
-			k.sampler.Stall.Await()
 		}
-		expiredOrEvicted = k.do(func(tx *keyspace.Txn) { last = k.evictor.slice(tx, k.sampler) }) || expiredOrEvicted
-		if last != stalled {
+		if last.Step == memory.Wait {
+			last.Until.Await()
+		}
+		slice := func(tx *keyspace.Txn) { last = k.evictor.slice(tx, k.sampler, caller) }
+		expiredOrEvicted = k.do(slice) || expiredOrEvicted
+		if last.Awaited != memory.Evict {
 			aging.Served(&age)
 		}
 	}

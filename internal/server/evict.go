@@ -3,15 +3,12 @@ package server
 import (
 	"cmp"
 	"math"
-	"sync"
-	"sync/atomic"
-	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
 	"sigrun/internal/server/compress"
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/server/offload"
@@ -20,18 +17,11 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// evictor enforces maxmemory and the fragmentation limit. It defragments, offloads, compresses and evicts; see
-// pressure.go.
+// evictor keeps the data within its limit. It asks package memory on behalf of commands, replays and the housekeeper,
+// and has the means to do what that says (means.go).
 type evictor struct {
 	s     *core
-	limit atomic.Int64 // the limit on data in bytes: the lower of configured and frozenAt; 0 for none
-
-	limitMu    sync.Mutex
-	configured int64 // the result of core.dataLimit
-	frozenAt   int64 // the size of the data when the governor stopped its growth, or 0
-
-	// paid is how many bytes of heap growth (offheap.Space.Grown) defragment has already accounted for.
-	paid  atomic.Int64
+	limit memory.DataLimit
 	loops int64
 	kick  event.Wakeup // wakes the housekeeper
 
@@ -51,8 +41,8 @@ func (v *evictor) configure() {
 	limit := v.s.dataLimit()
 	v.s.ks.SetPolicy(policies[cfg.Int(config.MaxMemoryPolicy)], int(cfg.Int(config.MaxMemorySamples)),
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
-	v.compressor.Configure(limit)
-	changed := v.setLimit(func() { v.configured = limit })
+	changed := v.limit.Configure(limit)
+	v.compressor.Configure(limit > 0)
 	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	v.updateForecast()
@@ -72,22 +62,7 @@ func (v *evictor) configure() {
 }
 
 // dataLimit returns maxmemory, or what the memory limit leaves for data if that is less. It is 0 if neither is set.
-func (s *core) dataLimit() int64 {
-	maxMemory, capacity := int64(min(s.opt.Config.Uint(config.MaxMemory), math.MaxInt64)), s.limiter.Capacity()
-	if maxMemory == 0 || capacity == 0 {
-		return max(maxMemory, capacity)
-	}
-	return min(maxMemory, capacity)
-}
-
-// setLimit calls change, which sets v.configured or v.frozenAt, and reports whether that has changed the limit.
-func (v *evictor) setLimit(change func()) (changed bool) {
-	v.limitMu.Lock()
-	defer v.limitMu.Unlock()
-	change()
-	limit := min(v.configured, cmp.Or(v.frozenAt, math.MaxInt64))
-	return v.limit.Swap(limit) != limit
-}
+func (s *core) dataLimit() int64 { return s.limiter.DataLimit(s.opt.Config.Uint(config.MaxMemory)) }
 
 // freeze implements governor.Options.FreezeData.
 func (v *evictor) freeze(frozen bool) {
@@ -98,7 +73,7 @@ func (v *evictor) freeze(frozen bool) {
 			"beyond its %d MB, with %d clients connected. Raise the memory limit of %d MB.",
 			size>>20, v.s.engine.Sessions.Counts.Clients.Load(), v.s.limiter.Limit()>>20)
 	}
-	v.setLimit(func() { v.frozenAt = size })
+	v.limit.Freeze(size)
 }
 
 // policies has the keyspace's policy for each value of maxmemory-policy.
@@ -137,7 +112,7 @@ func (v *evictor) ignored() bool {
 // roleChanged makes a promoted replica obey the limit that it may have ignored. The caller has
 // locked all partitions.
 func (v *evictor) roleChanged() {
-	limit, used := v.limit.Load(), v.s.host.Meter.Limited()
+	limit, used := v.limit.Bytes(), v.s.host.Meter.Limited()
 	if limit == 0 || used-v.tierCredit() <= limit || v.ignored() {
 		return
 	}
@@ -147,76 +122,73 @@ func (v *evictor) roleChanged() {
 }
 
 // Evict implements exec.Evictor.
-func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
+func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (enough bool, wait *command.Wait) {
 	if v.s.engine.State.Any(limitsWait) || v.ignored() {
 		return true, nil
 	}
-	tx, limit := c.Tx, v.limit.Load()
-	if limit == 0 {
-		return true, nil
-	}
-	meter := v.s.host.Meter
-	over := meter.LimitedFor(tx) > v.reservations.goal(limit).bytes
-	if v.hasGrown() && c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
-		v.defragment(tx, maxDefragTime) // slowing readers down would not slow the growth
-	}
-	result := freedEnough
-	if over {
-		result = v.reclaim(pressure{tx: tx, sampler: sampler, limit: limit, maxTime: v.tenacity()})
-	}
-	if result == freedEnough {
+	if need == 0 && v.isQuiet(c.Tx) {
 		v.markWithinLimit()
 		return true, nil
 	}
-	v.markOverLimit()
-	switch result {
-	case freedNothing:
-		// Background freeing will make room soon. A reservation alone is no reason to refuse a write.
-		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(tx) <= limit, nil
-	case stalled:
-		return meter.LimitedFor(tx)-limit <= v.overshoot(limit), command.WaitForStall(sampler.Stall)
-	case offloading:
-		return v.awaitOffloader(tx, limit)
-	case outOfTime: // as in Valkey, the command runs although memory is still above the limit
+	caller := memory.Reader
+	if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
+		caller = memory.Writer
+	}
+	if len(c.Keys) > 0 && c.Spec.Is(command.DenyOOM) && c.Spec.Categories&(command.CatList|command.CatStream) != 0 {
+		c.Tx.SweepFirst(c.Keys[0])
+		defer c.Tx.ForgetFirst()
+	}
+	verdict := memory.MakeRoom(v, helper{c.Tx, sampler}, caller, need)
+	if verdict.Over {
+		v.markOverLimit()
+	} else {
+		v.markWithinLimit()
+	}
+	if verdict.Behind {
 		v.wake()
 	}
-	return true, nil
-}
-
-// awaitOffloader returns Evict's result while values are being offloaded to the disk tier. A write has to wait only if
-// memory use exceeds limit by more than one batch.
-func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wait *command.Wait) {
-	progress := v.offloader.Progress()
-	defer v.offloader.Wake()
-	if v.s.host.Meter.LimitedFor(tx)-limit <= v.offloader.BatchSize() {
-		return true, nil
-	}
-	return false, &command.Wait{Reason: command.ForDisk, Until: progress}
-}
-
-// tierCredit returns how many more bytes can be offloaded to the disk tier, or 0 without a tier. The offloader never
-// fills the last batch of disk space. Ordinary writes may exceed maxmemory by that much, but a reservation needs its
-// full amount, so one batch is subtracted while a reservation is pending.
-func (v *evictor) tierCredit() int64 {
 	switch {
-	case v.offloader == nil:
-		return 0
-	case v.reservations.pending():
-		return max(v.offloader.Available()-v.offloader.BatchSize(), 0)
+	case verdict.Step != memory.Wait:
+		return verdict.Step == memory.Run, nil
+	case verdict.Awaited == memory.Evict:
+		return false, command.WaitForStall(verdict.Until)
+	case verdict.Awaited == memory.Offload:
+		return false, &command.Wait{Reason: command.ForDisk, Until: verdict.Until}
 	}
-	return v.offloader.Available()
+	return false, &command.Wait{Reason: command.ForMemory, Until: verdict.Until}
 }
 
-// charged returns the bytes that count toward p.limit. Evicting a cold key lowers the result by the size of its value.
-func (v *evictor) charged(p pressure) int64 { return v.s.host.Meter.LimitedFor(p.tx) - v.tierCredit() }
+// isQuiet reports whether the policy has nothing to decide. Most commands get no further, and need no snapshot.
+func (v *evictor) isQuiet(tx *keyspace.Txn) bool {
+	return v.s.host.Meter.LimitedFor(tx) <= v.limit.Bytes() && !v.reservations.pending() && !v.reclaimer.Grown()
+}
 
-// overshoot returns by how many bytes memory use may exceed limit while a slow command blocks eviction. Beyond that,
-// writes wait for the command to end. It is 0 under a volatile-* policy, which may have no keys to evict afterwards.
-func (v *evictor) overshoot(limit int64) int64 {
-	if v.s.ks.Policy().Volatile() {
-		return 0
+// makeRoomForReplay implements keyspace.Keyspace.Reclaim.
+func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller) (full bool) {
+	if v.limit.Bytes() == 0 {
+		return false
 	}
-	return v.s.limiter.Overshoot(limit)
+	h := helper{tx: tx}
+	v.s.limiter.Poll()
+	if caller == memory.CacheLoader && v.s.limiter.Short() {
+		h.sampler = keyspace.NewEvictor()
+	} else if caller == memory.CacheLoader {
+		caller = memory.Loader
+	}
+	return memory.MakeRoom(v, h, caller, 0).Full
+}
+
+// relieve implements keyspace.Keyspace.Relieve.
+func (v *evictor) relieve(tx *keyspace.Txn) (strained bool) {
+	if v.limit.Bytes() == 0 {
+		return false
+	}
+	v.s.limiter.Poll()
+	u := v.Usage(helper{tx: tx})
+	if u.Short() {
+		v.reclaimer.AssistHeld(tx)
+	}
+	return u.Strained()
 }
 
 // EvictFirst implements exec.Evictor.
@@ -226,7 +198,7 @@ func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
 	if v.reservations.pending() {
 		return otherEnded
 	}
-	usage := v.s.engine.Memory.Usage()
+	usage := v.usage()
 	besideKeys := usage.Used - v.s.ks.Used()
 	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.ValueBytes) {
 		return event.Event{}
@@ -236,105 +208,21 @@ func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
 	return ended
 }
 
-// reservationFailed reports whether the active reservation cannot be satisfied. last is the outcome of the last attempt
-// to free memory for it.
-func (v *evictor) reservationFailed(last outcome) bool {
+// reservationFailed reports whether the active reservation cannot be satisfied. last is the last verdict on it.
+func (v *evictor) reservationFailed(last memory.Verdict) bool {
 	// Another write may have used the freed memory since, but its data can be evicted too.
-	hadRoom := last == freedEnough
+	hadRoom := last.Step == memory.Run
 	mayGetRoom := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
-	hasRoom := v.reservations.active.Load().Bytes <= v.s.engine.Memory.Usage().Spare()
-	return !hadRoom && !mayGetRoom && !hasRoom
+	usage := v.usage()
+	return !hadRoom && !mayGetRoom && usage.Reserved > usage.Spare()
 }
 
-// slice defragments and frees memory for one of the housekeeper's time slices. It returns outOfTime if there is more to
-// do.
-func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
+// slice frees memory for one of the housekeeper's time slices.
+func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor, caller memory.Caller) memory.Verdict {
 	if v.s.engine.State.Any(limitsWait) || v.ignored() {
-		return freedNothing
+		return memory.Verdict{Step: memory.Refuse}
 	}
-	limit := v.limit.Load()
-	if limit == 0 {
-		return freedEnough
-	}
-	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: sliceTime, forReservation: v.reservations.pending()}
-	over := v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
-	v.defragment(tx, maxDefragTime)
-	if !over {
-		return freedEnough
-	}
-	return v.reclaim(p)
-}
-
-// outcome is how an attempt to free memory ended.
-type outcome uint8
-
-const (
-	freedEnough outcome = iota
-	freedNothing
-	outOfTime
-	offloading  // memory is still above the limit, but the tier is catching up
-	compressing // memory may still be above the limit, but compression is catching up
-	stalled     // a slow command blocks eviction; see keyspace.Evictor.Stall
-)
-
-// keysPerClockRead is how many keys are evicted between two reads of the clock.
-const keysPerClockRead = 16
-
-// free evicts keys for up to about p.maxTime, until the data is within p.limit minus the active reservation.
-func (v *evictor) free(p pressure) outcome {
-	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
-		return freedNothing
-	}
-	// Most calls evict a key or two, and reading the clock would add a few percent. So unless the latency monitor
-	// wants the whole time, the first keysPerClockRead keys are not timed.
-	var began clock.Mono
-	if v.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
-		began = clock.Real.Mono()
-		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
-	}
-	// Read the usage before the goal, so that a write does not count both as reserved and as stored.
-	used := v.charged(p)
-	target := v.reservations.goal(p.limit)
-	over := used - target.bytes
-	p.sampler.SparedBytes = v.offloader.SparedBytes()
-	for n := 1; over > 0; n++ {
-		credit := v.tierCredit()
-		freed := p.sampler.Evict(p.tx, target.except)
-		if freed == 0 {
-			if v.charged(p) <= target.bytes { // other workers have evicted the last keys
-				return freedEnough
-			}
-			if p.sampler.Stall.Exists() {
-				return stalled
-			}
-			return freedNothing
-		}
-		over -= freed + max(v.tierCredit()-credit, 0)
-		if n%keysPerClockRead == 0 {
-			used = v.charged(p) // other workers may be evicting too
-			target = v.reservations.goal(p.limit)
-			over = used - target.bytes
-			now := clock.Real.Mono()
-			began = cmp.Or(began, now)
-			if over > 0 && now.Sub(began) >= p.maxTime {
-				return outOfTime
-			}
-		}
-	}
-	return freedEnough
-}
-
-// tenacity is how long a command may spend on evictions: up to 500
-// microseconds as maxmemory-eviction-tenacity goes to 10, then 15 % more with
-// each step, and no end at 100.
-func (v *evictor) tenacity() time.Duration {
-	switch t := v.s.opt.Config.Int(config.MaxMemoryEvictionTenacity); {
-	case t <= 10:
-		return time.Duration(t) * 50 * time.Microsecond
-	case t < 100:
-		return time.Duration(500_000 * math.Pow(1.15, float64(t-10)))
-	}
-	return math.MaxInt64
+	return memory.MakeRoom(v, helper{tx, sampler}, caller, 0)
 }
 
 // markOverLimit notes that a command could not bring memory back within the limit. INFO reports the time from then
@@ -355,14 +243,10 @@ func (v *evictor) markWithinLimit() {
 // watch runs several times a second. It notices when memory crosses the limit, in either direction,
 // while no commands run.
 func (v *evictor) watch() {
-	switch limit := v.limit.Load(); {
+	switch limit := v.limit.Bytes(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:
 		v.markWithinLimit()
 	case v.s.ks.Policy() != eviction.NoEviction:
 		v.wake()
 	}
 }
-
-// sliceTime is how long the housekeeper holds its worker lock at a time. In between, a command that needs all
-// partitions can run.
-const sliceTime = 500 * time.Microsecond

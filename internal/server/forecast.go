@@ -11,7 +11,7 @@ import (
 // there are cold values, because maxmemory then does not determine the size of the cache.
 func (v *evictor) updateForecast() {
 	ks := v.s.ks
-	c := forecast.Cache{Policy: ks.Policy(), Limit: v.limit.Load()}
+	c := forecast.Cache{Policy: ks.Policy(), Limit: v.limit.Bytes()}
 	if c.Limit == 0 || c.Policy == eviction.NoEviction || v.ignored() || ks.Tier.InUse() {
 		ks.Forecast.Follow(forecast.Cache{})
 		return

@@ -38,7 +38,7 @@ func (s *Server) openSharding() {
 		ClientLog: s.engine.ClientLog, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
 		Dirty: &s.engine.Dirty, Keyspace: s.ks, Table: s.table,
 		Persist: s.persist, Member: s.group, Limit: s.shardLimit, SizeOf: statscmd.SizeOf,
-		MaxMemory:     func() int64 { return s.pool.Usage().MaxMemory },
+		MaxMemory:     s.evictor.limit.Bytes,
 		FanoutOptions: s.fanoutOptions(),
 	})
 	s.engine.SetCluster(s.sharding)

@@ -194,13 +194,13 @@ func TestUsersStopAtTheMemoryLimit(t *testing.T) {
 func TestFrozenDataStaysFrozenAcrossConfigSet(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "maxmemory", "100mb")
 	s.evictor.freeze(true)
-	frozenAt := s.evictor.limit.Load()
+	frozenAt := s.evictor.limit.Bytes()
 	s.housekeeper.background.StopTheWorld(func(*exec.World) { s.evictor.configure() })
-	if got := s.evictor.limit.Load(); got != frozenAt || got >= 100<<20 {
+	if got := s.evictor.limit.Bytes(); got != frozenAt || got >= 100<<20 {
 		t.Errorf("the limit on data is %d, want it to stay at %d", got, frozenAt)
 	}
 	s.evictor.freeze(false)
-	if got := s.evictor.limit.Load(); got != 100<<20 {
+	if got := s.evictor.limit.Bytes(); got != 100<<20 {
 		t.Errorf("the limit on data is %d, want maxmemory again", got)
 	}
 }

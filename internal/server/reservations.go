@@ -24,18 +24,12 @@ type reservations struct {
 	ended  event.Signal
 }
 
-// goal is what eviction aims at.
-type goal struct {
-	bytes  int64           // the memory use to get down to
-	except keyspace.Hashes // keys that must not be evicted
-}
-
-// goal returns limit minus the active reservation, so that other writes do not use up the memory freed for it.
-func (cs *reservations) goal(limit int64) goal {
+// current returns the size of the active reservation, and the keys that must not be evicted for it.
+func (cs *reservations) current() (bytes int64, except keyspace.Hashes) {
 	if c := cs.active.Load(); c != nil {
-		return goal{limit - c.Bytes, c.Keys}
+		return c.Bytes, c.Keys
 	}
-	return goal{bytes: limit}
+	return 0, nil
 }
 
 // pending reports whether a write waits for eviction.

@@ -32,7 +32,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (r *rig) MakeRoom() (bool, *command.Wait)                   { return r.makeRoom() }
+func (r *rig) MakeRoom(*admission.Request) (bool, *command.Wait) { return r.makeRoom() }
 func (r *rig) TierFails() bool                                   { return false }
 func (r *rig) NoRoom() bool                                      { return false }
 func (r *rig) DiskError() error                                  { return command.ReplyError("MISCONF") }

@@ -41,7 +41,7 @@ type Worker interface {
 	Authorize(r *Request, db int, in acl.Context) (denial acl.Denial, ok bool)
 	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait for
 	// whatever delays freeing memory: a slow command that blocks eviction, or the disk tier.
-	MakeRoom() (enough bool, wait *command.Wait)
+	MakeRoom(r *Request) (enough bool, wait *command.Wait)
 	// TierFails reports whether writes to the disk tier are failing.
 	TierFails() bool
 	// NoRoom reports whether the container's limit allows no more data.

@@ -86,7 +86,7 @@ func checkMemory(c *Checker, r *Request) error {
 	if c.state.Any(state.Busy | state.Exclusive) {
 		return nil // a transaction with all partitions may be halfway done
 	}
-	enough, wait := c.worker.MakeRoom()
+	enough, wait := c.worker.MakeRoom(r)
 	// Admit a request whose cold values have just been read. Another wait would drop them, and faster writers could
 	// starve the request that way.
 	if wait != nil && wait.Reason == command.ForDisk && r.hasFetched() {

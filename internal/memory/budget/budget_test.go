@@ -11,32 +11,32 @@ import (
 const mb = 1 << 20
 
 // poolOf returns a pool in a container in which u.Room bytes are available.
-func poolOf(u Usage) *Pool {
+func poolOf(u memory.Usage) *Pool {
 	const limit = 64 << 30
 	limiter := &memory.Limiter{}
 	limiter.Measure = func() int64 { return limit - limiter.Reserve() - limiter.Negligible() - u.Room }
 	limiter.Configure(limit, true)
-	return &Pool{Limiter: limiter, Usage: func() Usage { return u }}
+	return &Pool{Limiter: limiter, Usage: func() memory.Usage { return u }}
 }
 
 func TestMemory(t *testing.T) {
 	take, keep := (*Budget).Take, (*Budget).Keep
-	full := Usage{MaxMemory: 100 * mb, Used: 100 * mb, Overdraft: 40 * mb, Room: 54 * mb}
-	farAbove := Usage{MaxMemory: 100 * mb, Used: 900 * mb, Overdraft: 40 * mb, Room: 54 * mb}
+	full := memory.Usage{MaxMemory: 100 * mb, Used: 100 * mb, Room: 54 * mb}
+	farAbove := memory.Usage{MaxMemory: 100 * mb, Used: 900 * mb, Room: 54 * mb}
 	for _, c := range []struct {
 		name            string
-		usage           Usage
+		usage           memory.Usage
 		charge          func(*Budget, int) bool
 		granted, denied int
 	}{
 		{"a read in a full cache", full, take, 27 * mb, 28 * mb},
-		{"a write in a full cache", full, keep, 40 * mb, 41 * mb},
+		{"a write in a full cache", full, keep, 37 * mb, 38 * mb},
 		{"a read far above maxmemory", farAbove, take, 27 * mb, 28 * mb},
 		{"a write far above maxmemory", farAbove, keep, 16 << 10, 17 << 10},
-		{"a read while memory is exhausted", Usage{Room: -mb}, take, mb / 4, mb},
-		{"no maxmemory", Usage{Room: 400 * mb}, keep, 400 * mb, 401 * mb},
-		{"maxmemory above the machine", Usage{MaxMemory: math.MaxInt64, Room: 50 * mb}, keep, 50 * mb, 51 * mb},
-		{"an overflow", Usage{Room: 2000 * mb}, take, 1000 * mb, -1},
+		{"a read while memory is exhausted", memory.Usage{Room: -mb}, take, mb / 4, mb},
+		{"no maxmemory", memory.Usage{Room: 400 * mb}, keep, 400 * mb, 401 * mb},
+		{"a huge maxmemory", memory.Usage{MaxMemory: memory.Unlimited, Room: 50 * mb}, keep, 50 * mb, 51 * mb},
+		{"an overflow", memory.Usage{Room: 2000 * mb}, take, 1000 * mb, -1},
 	} {
 		pool := poolOf(c.usage)
 		b := pool.Open(0)
@@ -55,7 +55,7 @@ func TestMemory(t *testing.T) {
 }
 
 func TestCommandsShareThePool(t *testing.T) {
-	pool := poolOf(Usage{Room: 54 * mb})
+	pool := poolOf(memory.Usage{Room: 54 * mb})
 	first, second, small := pool.Open(0), pool.Open(0), pool.Open(0)
 	if !first.Take(27*mb) || second.Take(20*mb) || !small.Take(100<<10) {
 		t.Fatalf("got %v, %v and %v, want only the second refused", first.Err(), second.Err(), small.Err())
@@ -72,11 +72,10 @@ func TestCommandsShareThePool(t *testing.T) {
 }
 
 func TestClaimedRoomIsLeftAlone(t *testing.T) {
-	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 20 * mb, Overdraft: 41 * mb, Room: 200 * mb, Cache: true})
-	for _, reserved := range []bool{false, true} {
-		pool.Reserved = func() bool { return reserved }
+	for reserved, bytes := range map[bool]int64{false: 0, true: 50 * mb} {
+		pool := poolOf(memory.Usage{MaxMemory: 100 * mb, Used: 20 * mb, Room: 200 * mb, Reserved: bytes})
 		b := pool.Open(0)
-		if !b.Keep(40*mb) || b.Keep(40*mb) == reserved {
+		if !b.Keep(30*mb) || b.Keep(30*mb) == reserved {
 			t.Errorf("reserved %t: Err = %v, want the second Keep refused only if reserved", reserved, b.Err())
 		}
 		b.Close()
@@ -125,7 +124,7 @@ func TestNoLimits(t *testing.T) {
 }
 
 func TestReadsWaitForEachOther(t *testing.T) {
-	pool := poolOf(Usage{Room: 80 * mb})
+	pool := poolOf(memory.Usage{Room: 80 * mb})
 	open := func(s Standing, megabytes int) (_ *Budget, granted bool) {
 		b := new(pool.Open(0))
 		b.SetStanding(s)
@@ -169,7 +168,7 @@ func TestReadsWaitForEachOther(t *testing.T) {
 }
 
 func TestCoreCommandsAreRefusedOnlyInAContainer(t *testing.T) {
-	pool := poolOf(Usage{Room: 80 * mb})
+	pool := poolOf(memory.Usage{Room: 80 * mb})
 	require := func(s Standing, megabytes int) (_ *Budget, granted bool) {
 		b := new(pool.Open(0))
 		b.SetStanding(s)

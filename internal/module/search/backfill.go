@@ -40,7 +40,8 @@ type shortage struct {
 // newShortage records that the document at key exceeds limit. The scan retries only when the limit has grown
 // noticeably, because analyzing a document takes time.
 func newShortage(key []byte, limit index.MemoryLimit) *shortage {
-	return &shortage{string(key), max(limit.Kept, 0) + max(limit.Kept/8, minReserve)}
+	const leastGrowth = 256 << 10
+	return &shortage{string(key), max(limit.Kept, 0) + max(limit.Kept/8, leastGrowth)}
 }
 
 // limit returns the memory limit for indexing the next document.

@@ -82,8 +82,8 @@ const cursorDivisor = 8
 func (t *Cursors) admits(size int64) bool {
 	m := t.service.Memory()
 	total := t.bytes + size
-	isFree := m.MaxMemory == 0 || size <= m.free()-m.reserve()
-	return total <= max(m.size()/cursorDivisor, minWriteLimit) || isFree && total <= m.size()/2
+	isFree := m.MaxMemory == 0 || size <= m.Free()-m.reserve()
+	return total <= max(m.Size()/cursorDivisor, minWriteLimit) || isFree && total <= m.Size()/2
 }
 
 // count adds k to the totals, or takes it out with a sign of -1.

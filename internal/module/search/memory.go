@@ -1,9 +1,7 @@
 package search
 
 import (
-	"cmp"
-
-	"sigrun/internal/memory/budget"
+	"sigrun/internal/memory"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 )
@@ -18,15 +16,9 @@ import (
 // incomplete. A document above ordinaryLimit may not fit for a long time, so a backfill or a load defers it too, and
 // goes on with the smaller ("ordinary") ones.
 
-// Memory limits for indexing. A divisor d stands for the fraction 1/d.
 const (
-	// A backfill leaves maxmemory/reserveDivisor, and at least minReserve bytes, free for writes.
-	reserveDivisor = 64
-	minReserve     = 256 << 10
 	// minWriteLimit is how many bytes a transaction may use for indexing, however full the server is.
 	minWriteLimit = 2 << 20
-	// shareDivisor gives Memory.share.
-	shareDivisor = 16
 	// peakFactor is how many times its final size an ordinary document may need while it is being indexed.
 	peakFactor = 4
 )
@@ -38,23 +30,17 @@ func Resident(n int) int64 { return 2 * int64(n) }
 func DefinitionBytes(def *schema.Schema) int64 { return Resident(def.Bytes()) }
 
 // Memory is the server's memory as indexes see it, in bytes.
-type Memory struct{ budget.Usage }
+type Memory struct{ memory.Usage }
 
-func (m Memory) free() int64    { return m.MaxMemory - m.Used }
-func (m Memory) reserve() int64 { return max(m.MaxMemory/reserveDivisor, minReserve) }
-
-// margin is the free memory below which the server counts as full.
-func (m Memory) margin() int64 { return 2 * m.reserve() }
+// reserve is what a backfill leaves free for writes.
+func (m Memory) reserve() int64 { return m.Headroom() / 2 }
 
 // tight reports whether the server is close to maxmemory.
-func (m Memory) tight() bool { return m.MaxMemory > 0 && m.free() < m.margin() }
-
-// size is the most data that the server can hold.
-func (m Memory) size() int64 { return min(cmp.Or(m.MaxMemory, m.Machine), m.Machine) }
+func (m Memory) tight() bool { return m.MaxMemory > 0 && m.Full() }
 
 // share is a small part of what the server can hold, whatever it holds now. It is the most that an ordinary document
 // adds to an index, that the names of deferred keys take, and by which a load exceeds maxmemory.
-func (m Memory) share() int64 { return max(m.size()/shareDivisor, minWriteLimit) }
+func (m Memory) share() int64 { return max(m.Margin(), minWriteLimit) }
 
 // ordinaryLimit returns the size above which a document counts as large.
 func (m Memory) ordinaryLimit() index.MemoryLimit {
@@ -77,7 +63,7 @@ func (m Memory) backfillShare() int64 {
 	if !m.Cache && !m.Ignored {
 		return 0
 	}
-	return m.margin()
+	return m.Headroom()
 }
 
 // backfillLimit is the limit for the next document of a backfill that has used up its backfillShare.
@@ -86,9 +72,9 @@ func (m Memory) backfillLimit() index.MemoryLimit {
 	switch {
 	case m.MaxMemory == 0:
 	case !m.Ignored:
-		limit.Kept = min(limit.Kept, m.free()-m.reserve())
-	case -m.free() < m.MaxMemory/2: // beyond that, the primary evidently has a higher limit
-		limit.Kept = min(limit.Kept, m.free()+m.share())
+		limit.Kept = min(limit.Kept, m.Free()-m.reserve())
+	case !m.Outgrown():
+		limit.Kept = min(limit.Kept, m.Free()+m.share())
 	}
 	return limit
 }
@@ -97,8 +83,8 @@ func (m Memory) backfillLimit() index.MemoryLimit {
 // maxmemory by just enough for one document, and eviction then frees memory for the next.
 func (m Memory) deferredLimit() index.MemoryLimit {
 	limit := m.backfillLimit()
-	if m.Cache && m.MaxMemory > 0 {
-		limit.Kept = max(limit.Kept, min(m.free()+m.share(), m.Spare()))
+	if m.Evicts() && m.MaxMemory > 0 {
+		limit.Kept = max(limit.Kept, min(m.Free()+m.share(), m.Spare()))
 	}
 	return limit
 }
@@ -107,7 +93,7 @@ func (m Memory) deferredLimit() index.MemoryLimit {
 func (m Memory) loadLimit() index.MemoryLimit {
 	limit := m.writeLimit()
 	if m.MaxMemory > 0 && !m.Ignored {
-		limit.Kept = min(limit.Kept, m.free()+m.share())
+		limit.Kept = min(limit.Kept, m.Free()+m.share())
 	}
 	return limit
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/logs"
@@ -90,9 +91,7 @@ func (r *rebuilder) putAll(db int) {
 				}
 			}
 		})
-		if t.Tiered() {
-			t.MakeRoom(keyspace.RoomForLoad) // evict to make up for the cold documents just recalled
-		}
+		t.MakeRoom(memory.Loader) // the load has filled the server with plain values, where the index used to be
 		workerLock.Unlock()
 	}
 }

@@ -3,9 +3,11 @@ package snapshot
 import (
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -14,8 +16,8 @@ import (
 
 // Loader is an rdb.Sink that stores keys.
 type Loader struct {
-	// Evict, unless nil, is called between keys, with the worker lock of tx held and no partition locked.
-	Evict func(tx *keyspace.Txn)
+	// Evicted, unless nil, allows a cache to evict keys if the data does not fit otherwise, and counts them.
+	Evicted *atomic.Int64
 	// CheckRoom, unless nil, becomes the rdb.Reader.CheckRoom of each value.
 	CheckRoom func(size int) error
 
@@ -34,6 +36,8 @@ type Loader struct {
 
 	bypass      keyspace.Bypass
 	stored      uint   // number of keys stored so far
+	full        bool   // the last check of the memory usage has found the server full
+	checkedUsed int64  // Keyspace.Used after that check
 	checkedSize int    // the size of the present value when Growing last checked the memory usage
 	keyBudget   uint64 // how many more keys ResizeDB may preallocate for
 }
@@ -148,11 +152,13 @@ func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 // roomEvery is how many keys are stored between two checks of the memory usage.
 const roomEvery = 16
 
-// makeRoom compresses or offloads values if memory is short, since the saved data may only fit that way. With a disk
-// tier it checks after every key, because a few long strings can then fill maxmemory.
+// makeRoom compresses or offloads values if memory is short, since the saved data may only fit that way. It begins with
+// the value that was just stored. It checks after every key in a full server, or once a few long values may have filled
+// it.
 func (l *Loader) makeRoom() {
 	l.stored++
-	if l.stored%roomEvery == 0 || l.tx.Tiered() {
+	if l.stored%roomEvery == 0 || l.full || l.tx.Tiered() || l.tx.Usage.GrownSince(l.checkedUsed) {
+		l.tx.SweepFirst(l.key)
 		l.reclaim()
 	}
 }
@@ -161,10 +167,16 @@ func (l *Loader) makeRoom() {
 func (l *Loader) reclaim() {
 	l.workerLock.Lock()
 	defer l.workerLock.Unlock()
+	defer l.tx.ForgetFirst()
 	l.bypass.Flush(l.tx)
-	l.tx.MakeRoom(keyspace.RoomForLoad)
-	if l.Evict != nil {
-		l.Evict(l.tx)
+	caller := memory.Loader
+	if l.Evicted != nil {
+		caller = memory.CacheLoader
+	}
+	before := l.tx.Stats.Evicted
+	l.full, l.checkedUsed = l.tx.MakeRoom(caller), l.tx.Keyspace().Used()
+	if evicted := l.tx.Stats.Evicted - before; evicted > 0 {
+		l.Evicted.Add(int64(evicted))
 	}
 }
 
@@ -179,7 +191,8 @@ func (l *Loader) Growing(kind dict.Kind, word uint64, size int) {
 	}
 	l.checkedSize = size
 	l.leave()
-	l.tx.Loading(l.key, kind, word, l.reclaim)
+	l.tx.SweepUnfinished(l.key, kind, word)
+	l.reclaim()
 	l.lock()
 }
 

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
@@ -184,11 +185,12 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
-	r.Keyspace.Reclaim = func(tx *keyspace.Txn, _ time.Duration) {
+	r.Keyspace.Reclaim = func(tx *keyspace.Txn, _ memory.Caller) bool {
 		tx.Locks.WithoutWorkerLock(func() {
 			outside <- struct{}{}
 			<-comeBack
 		})
+		return false
 	}
 	apply := func(s *exec.Stream, line string) <-chan error {
 		input, done := encode(t, line), make(chan error, 1)

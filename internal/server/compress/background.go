@@ -38,7 +38,7 @@ type situation struct {
 
 const (
 	searchPercent = 1   // percent of a core while there is little to compress
-	fullPercent   = 100 // percent of a core while memory is far above the limit
+	fullPercent   = 100 // percent of a core while somebody waits, or memory is far above the limit
 
 	roundPause = 500 * time.Millisecond
 	leastRest  = 2 * time.Millisecond
@@ -51,13 +51,14 @@ const (
 )
 
 func (w *worker) run() {
+	defer w.search.moveTo(closed) // nobody must wait for a worker that has ended
 	for {
 		select {
 		case <-w.ctx.Done():
 			return
 		case <-w.wake:
 		}
-		for w.round() {
+		for w.searchRound() || w.round() {
 			w.releaseMemory()
 		}
 		w.train(false)
@@ -66,7 +67,8 @@ func (w *worker) run() {
 }
 
 func (w *worker) situation() situation {
-	return situation{w.task(w.used()), w.calls.Load(), w.opt.Keyspace.Used()}
+	u := w.opt.Usage()
+	return situation{w.task(&u), w.calls.Load(), w.opt.Keyspace.Used()}
 }
 
 // round sweeps the whole keyspace once, if a sweep is due. It reports whether the next round should follow at once.
@@ -82,8 +84,8 @@ func (w *worker) round() (again bool) {
 	w.finished = situation{task: start.task}
 	found, pending := false, false
 	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // the sweep may start in mid-partition
-		t := w.task(w.used())
-		if t == nothing || w.ctx.Err() != nil {
+		t := w.situation().task
+		if t == nothing || w.ctx.Err() != nil || w.search.running() {
 			return false
 		}
 		result := w.batch(t)
@@ -126,7 +128,8 @@ func (w *worker) step(t task) tally {
 	defer w.workerLock.Unlock()
 	w.tx.SetNow(w.opt.Keyspace.Time.Read().Milli())
 	if t != expandAll {
-		return w.compressBatch(w.tx, t, w.tx.Locks.WithoutWorkerLock)
+		u := w.opt.Usage()
+		return w.compressBatch(w.tx, w.selectionFor(t, &u), w.tx.Locks.WithoutWorkerLock)
 	}
 	var b batch
 	b.expand(w.tx)
@@ -136,8 +139,8 @@ func (w *worker) step(t task) tally {
 
 // percent returns the percentage of a core that task t may use.
 func (w *worker) percent(t task) int64 {
-	switch limit := w.limit(); {
-	case t == compressAll && w.used()-w.opt.Limiter.Overshoot(limit) > limit:
+	switch u := w.opt.Usage(); {
+	case w.search.running(), t == compressAll && -u.Free() > u.Margin():
 		return fullPercent
 	case t == compressAll || w.payoff.good():
 		return w.opt.Config.Int(config.ValueCompressionCPU)
@@ -150,11 +153,11 @@ func (w *worker) percent(t task) int64 {
 func (w *worker) rest(worked time.Duration, percent int64) {
 	w.opt.Host.Cycle.Compress.BackgroundNanos.Add(int64(worked))
 	w.owed = min(w.owed+worked*time.Duration(fullPercent-percent)/time.Duration(percent), maxRest)
-	if w.owed < leastRest {
+	if w.owed < leastRest || w.search.running() {
 		w.pacer.Yield()
 		return
 	}
-	for w.owed > 0 && w.ctx.Err() == nil && !w.trainer.full() {
+	for w.owed > 0 && w.ctx.Err() == nil && !w.trainer.full() && !w.search.running() {
 		began := clock.Real.Mono()
 		clock.Sleep(min(w.owed, 5*leastRest))
 		w.owed = max(w.owed-(clock.Real.Mono().Sub(began)), -leastRest)

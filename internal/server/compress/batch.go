@@ -47,8 +47,11 @@ type item struct {
 type selection struct {
 	plain       bool   // false excludes all uncompressed values
 	idleSeconds uint32 // for how long a value has to be unused
-	urgent      bool   // include recently used values, unless protected as hot
-	retry       bool   // include values that failed to shrink before
+	urgent      bool   // include recently used values
+	inUse       bool   // include even those in steady use
+	// sparesNewest leaves the value of Txn.SweepFirst whole, because a command is about to use it.
+	sparesNewest bool
+	retry        bool // include values that failed to shrink before
 }
 
 // batchBytes is the uncompressed size of a batch. It takes about 100 µs to compress, which may delay a command.
@@ -71,7 +74,7 @@ func (b *batch) expand(t *keyspace.Txn) {
 		if chain := o.Nodes(); chain != nil {
 			return b.expandNode(t, chain)
 		}
-		if o.Compressed() && policy.TakeIfAmple(o.Frame()) {
+		if o.Compressed() && policy.Ample(o.Frame()) {
 			b.tally.gathered += o.Frame().Length
 			b.tally.stored++
 			policy.Expand(o)
@@ -84,7 +87,7 @@ func (b *batch) expand(t *keyspace.Txn) {
 func (b *batch) gather(t *keyspace.Txn, s selection) {
 	b.items, b.buf = b.items[:0], b.buf[:0]
 	b.advance(t, func(table int, o value.Object) bool {
-		if b.selects(t, s, table, o) {
+		if (table != keyspace.NewestTable || !s.sparesNewest) && b.selects(t, s, table, o) {
 			b.add(t, table, o)
 			return true
 		}
@@ -113,23 +116,20 @@ func (b *batch) recompresses(t *keyspace.Txn, f codec.Frame, a codec.Audience) b
 	if !c.Codec.Foreign(f, a) {
 		return c.Codec.Outdated(f, a)
 	}
-	hasRoom := c.Expansion.TakeFree(f)
+	hasRoom := c.Expansion.Fits(f, false)
 	b.tally.pending = b.tally.pending || !hasRoom
 	return hasRoom
 }
 
 // isSpare reports whether o is used little enough for s. If not, it notes that there is work for a later round.
 func (b *batch) isSpare(t *keyspace.Txn, s selection, o value.Object) bool {
-	unused := t.Access().Unused(o.Rec, s.idleSeconds)
-	if unused && t.Access().SeesReads() {
-		return true
+	access, policy := t.Access(), &t.Keyspace().Compression.Expansion
+	spare := s.urgent || access.Unused(o.Rec, s.idleSeconds) || access.RarelyUsed(o.Rec)
+	if spare && !s.inUse && policy.Marked(keyspace.KeyOf(o.Rec.Key()).Hash) {
+		spare = access.SeesReads() && access.Unused(o.Rec, policy.Window())
 	}
-	mayBeInUse := s.urgent || unused || t.Access().RarelyUsed(o.Rec)
-	if mayBeInUse && !t.Keyspace().Compression.Expansion.Protected(keyspace.KeyOf(o.Rec.Key()).Hash) {
-		return true
-	}
-	b.tally.pending = true
-	return false
+	b.tally.pending = b.tally.pending || !spare
+	return spare
 }
 
 func (b *batch) add(t *keyspace.Txn, table int, o value.Object) {

@@ -8,17 +8,18 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/eviction"
-	"sigrun/internal/storage/expansion"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 
 var (
-	idleOnes = selection{plain: true, idleSeconds: 3}
-	allOnes  = selection{plain: true, idleSeconds: 3, urgent: true}
-	document = keyspace.KeyOf([]byte("document"))
+	idleOnes  = selection{plain: true, idleSeconds: 3}
+	allOnes   = selection{plain: true, idleSeconds: 3, urgent: true}
+	evenInUse = selection{plain: true, idleSeconds: 3, urgent: true, inUse: true}
+	document  = keyspace.KeyOf([]byte("document"))
 )
 
 // fixture is a keyspace and a Txn whose worker lock is held.
@@ -37,6 +38,8 @@ func openFixture(t *testing.T, slotted bool) *fixture {
 	workerLock := ks.NewWorkerLock()
 	workerLock.Lock()
 	f := &fixture{ks.NewTxn(workerLock, nil), t, ks}
+	f.ks.Compression.Expansion.SetIdle(3)
+	f.use(roomy)
 	t.Cleanup(func() {
 		f.locked(func() {
 			testkit.NoError(t, f.Global().Check())
@@ -47,6 +50,17 @@ func openFixture(t *testing.T, slotted bool) *fixture {
 		testkit.NoError(t, ks.Close())
 	})
 	return f
+}
+
+// The memory of a server, as far as the expansion of values depends on it.
+var (
+	roomy     = memory.Usage{Machine: 1 << 30}
+	full      = memory.Usage{Machine: 1 << 30, MaxMemory: 64 << 20, Used: 64 << 20}
+	fullCache = memory.Usage{Machine: 1 << 30, MaxMemory: 64 << 20, Used: 64 << 20, Cache: true}
+)
+
+func (f *fixture) use(u memory.Usage) {
+	f.ks.Compression.Expansion.Usage = func() memory.Usage { return u }
 }
 
 func (f *fixture) get(k keyspace.Key) string {
@@ -165,28 +179,27 @@ func TestWhatDoesNotShrinkIsTriedOnce(t *testing.T) {
 
 func TestReadsExpand(t *testing.T) {
 	for name, c := range map[string]struct {
-		often, hot int64
-		pause      time.Duration
-		want       int // the read that expands the value, or 0
+		usage memory.Usage
+		pause time.Duration
+		want  int // the read that expands the value, or 0
 	}{
-		"with room":    {often: math.MaxInt32, want: expansion.OftenReads},
-		"without room": {hot: math.MaxInt32, want: expansion.HotReads},
-		"far too full": {},
-		"seldom":       {often: math.MaxInt32, pause: time.Second / 2},
+		"with room":       {usage: roomy, pause: 10 * time.Second, want: memory.SteadyUses},
+		"in a full cache": {usage: fullCache, want: memory.SteadyUses},
+		"without room":    {usage: full},
+		"seldom":          {usage: roomy, pause: time.Minute},
 	} {
 		f := newFixture(t)
 		f.setText(document, testkit.Document(1))
 		f.expectStored(name, allOnes, 1)
-		f.ks.Compression.Expansion.Allow(c.often, c.hot)
-		f.ks.Compression.Expansion.Renew(math.MaxInt32)
+		f.use(c.usage)
 		got := 0
 		f.locked(func() {
 			first, _ := f.LookupNoTouch(document)
 			for n := 1; n < 300 && got == 0; n++ {
+				f.pass(c.pause)
 				if o, _ := f.LookupRead(document); !o.Compressed() {
 					got = n
 				}
-				f.pass(c.pause)
 			}
 			if got != c.want || string(first.Bytes()) != testkit.Document(1) {
 				t.Errorf("%s: read %d expands it, want %d; an earlier Object has %q", name, got, c.want, first.Bytes())
@@ -194,6 +207,8 @@ func TestReadsExpand(t *testing.T) {
 		})
 		f.expectStored(name+", in use", allOnes, 0)
 		f.pass(3 * time.Second)
+		f.expectStored(name+", in a short break", idleOnes, 0)
+		f.pass(30 * time.Second)
 		f.expectStored(name+", idle again", idleOnes, min(c.want, 1))
 	}
 }
@@ -202,7 +217,6 @@ func TestLargeValuesExpandSooner(t *testing.T) {
 	f := newFixture(t)
 	f.setText(document, strings.Repeat("\x00", 1<<20))
 	f.expectStored("a megabyte", allOnes, 1)
-	f.ks.Compression.Expansion.Allow(0, math.MaxInt32)
 	f.locked(func() {
 		for _, want := range []bool{true, false} {
 			if o, _ := f.LookupRead(document); o.Compressed() != want {
@@ -210,7 +224,7 @@ func TestLargeValuesExpandSooner(t *testing.T) {
 			}
 		}
 	})
-	f.expectStored("in use, but beyond the reserve", allOnes, 1)
+	f.expectStored("as a last resort", evenInUse, 1)
 }
 
 func TestIdleUnderLFU(t *testing.T) {
@@ -296,17 +310,38 @@ func (f *fixture) fillCompressed(n int) (keys []keyspace.Key) {
 	return keys
 }
 
-func TestEditsProtectOnlyTheReserve(t *testing.T) {
-	const values, reserve = 100, 20_000 // the reserve fits only a few values
-	f := newFixture(t)
-	keys := f.fillCompressed(values)
-	f.ks.Compression.Expansion.Renew(reserve)
-	f.locked(func() {
-		for _, k := range keys {
-			f.Strings().Edit(k, 5000)
+func TestEditsLeaveNoPlainValuesWithoutRoom(t *testing.T) {
+	const values = 100
+	for name, c := range map[string]struct {
+		usage memory.Usage
+		want  [3]int64 // the compressed values after each round of edits
+	}{
+		"with room":       {roomy, [3]int64{0, 0, 0}},
+		"in a full cache": {fullCache, [3]int64{values, 0, 0}},
+		"without room":    {full, [3]int64{values, values, values}},
+	} {
+		f := newFixture(t)
+		keys := f.fillCompressed(values)
+		f.use(c.usage)
+		for round, want := range c.want {
+			f.locked(func() {
+				for _, k := range keys {
+					f.Strings().Edit(k, 5000)
+					f.TakeResult()
+				}
+				if got := f.frames(); got != want {
+					t.Errorf("%s: %d values are compressed after round %d, want %d", name, got, round, want)
+				}
+			})
 		}
-	})
-	if plain := values - f.sweepOnce(allOnes, func() {}).stored; plain < 1 || plain > 10 {
-		t.Errorf("%d of %d values stay uncompressed, want 1 to 10", plain, values)
+		f.expectStored(name+", in use", allOnes, 0)
+	}
+}
+
+func TestOverwrittenValueIsNotCompressedAgain(t *testing.T) {
+	f := newFixture(t)
+	for _, want := range []int{1, 0} {
+		f.setText(document, testkit.Document(1))
+		f.expectStored("a new value", allOnes, want)
 	}
 }

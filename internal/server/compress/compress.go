@@ -3,22 +3,20 @@
 //
 // One goroutine compresses idle values in the background, with a bounded share of a core (background.go). A client can
 // write faster than that. So at maxmemory the writers compress too, in the time that they would otherwise spend on
-// eviction (foreground.go). Both feed the training of dictionaries (trainer.go).
+// eviction (foreground.go). Both feed the training of dictionaries (trainer.go). Whoever cannot evict waits for a
+// search of all keys instead of failing (search.go).
 package compress
 
 import (
 	"context"
-	"math"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/config"
 	"sigrun/internal/memory"
 	"sigrun/internal/storage/codec"
-	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/telemetry/stats"
@@ -28,9 +26,9 @@ import (
 type Options struct {
 	Keyspace   *keyspace.Keyspace
 	Config     *config.Store
-	Clock      clock.Clock // times how long hot values stay uncompressed
+	Clock      clock.Clock // ages what is known about steady use
 	Host       *stats.Host
-	Limiter    *memory.Limiter
+	Usage      func() memory.Usage
 	Panics     *contain.Panics
 	OwnProcess bool // allows the Compressor to force a garbage collection
 }
@@ -42,14 +40,13 @@ type Compressor struct {
 	codec  *codec.Codec
 	settle func() // see Start
 
-	maxMemory atomic.Int64 // 0 for none
-	calls     atomic.Uint64
-	// renewAt is when hot values lose their protection from compression, by opt.Clock.Mono.
-	renewAt  clock.Atomic[clock.Mono]
+	limited  atomic.Bool // the data has a limit
+	calls    atomic.Uint64
 	counted  atomic.Int64 // dictionary bytes reported to the memory meter
 	batches  sync.Pool
 	trainer  trainer
 	throttle throttle
+	search   search
 
 	wake    event.Wakeup
 	ctx     context.Context // Close cancels ctx
@@ -63,6 +60,9 @@ func New(o Options) *Compressor {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.state = &o.Keyspace.Compression
 	c.state.Always = o.Config.Bool(config.DebugCompressionAlways)
+	if !c.state.Always {
+		c.state.Expansion.Usage = o.Usage
+	}
 	c.codec = &c.state.Codec
 	c.codec.Contain = func(encode func()) { o.Panics.Try("compressing a value", encode) }
 	c.codec.Sample = func(a codec.Audience, plain []byte, size int) {
@@ -70,18 +70,17 @@ func New(o Options) *Compressor {
 			c.wake.Raise()
 		}
 	}
-	c.trainer.codec, c.trainer.limit = c.codec, c.limit
+	c.trainer.codec, c.trainer.limit = c.codec, func() int64 { u := o.Usage(); return u.Size() }
 	c.batches.New = func() any { return new(batch) }
 	return c
 }
 
 // Configure is called at the start, and whenever maxmemory or value-compression changes.
-func (c *Compressor) Configure(maxMemory int64) {
-	c.maxMemory.Store(maxMemory)
-	c.state.Expansion.Allow(0, 0) // until the next Check, which knows the new limit
-	c.renewAt.Store(0)
+func (c *Compressor) Configure(limited bool) {
+	c.limited.Store(limited)
+	c.state.Expansion.SetIdle(c.idleSeconds())
 	c.throttle.reset()
-	c.throttle.lowest.Store(math.MaxInt64)
+	c.search.moveTo(noSearch)
 }
 
 // Start begins the background work. Call it before any data is loaded. settle is called when compression has freed
@@ -101,69 +100,27 @@ func (c *Compressor) Close() {
 // block.
 func (c *Compressor) Check(calls uint64) {
 	c.calls.Store(calls)
-	used, limit := c.used(), c.limit()
-	c.throttle.observe(used)
-	if used < limit-limit/nearPart {
+	u := c.opt.Usage()
+	if u.Ample(0) {
 		c.throttle.reset()
 	}
-	c.allowExpansion(used, limit)
-	if c.task(used) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
+	c.state.Expansion.SetIdle(c.idleSeconds())
+	c.state.Expansion.Age(c.opt.Clock.Mono())
+	if c.task(&u) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
 		c.wake.Raise()
 	}
 }
 
-// protectionTime is how long a value that was decompressed on access is exempt from compression when memory is short.
-// If it is still hot afterwards, a few reads decompress it again.
-const protectionTime = 10 * time.Second
-
-// allowExpansion sets how much memory reads may use to keep values decompressed until the next Check. Hot values may
-// use the free memory. A cache also evicts keys for them, but only up to the expansion policy's reserve.
-func (c *Compressor) allowExpansion(used, limit int64) {
-	if c.state.Always {
-		return
-	}
-	policy := &c.state.Expansion
-	if now := c.opt.Clock.Mono(); now >= c.renewAt.Load() {
-		c.renewAt.Store(now.Add(protectionTime))
-		policy.Renew(max(limit/fullPart, codec.MaxLength))
-	}
-	often := limit - limit/roomyPart - used
-	hot := limit - limit/fullPart - used - max(often, 0)
-	isCache := c.opt.Keyspace.Policy() != eviction.NoEviction
-	policy.Allow(often, max(hot, min(policy.Reserve(), (limit-used)/2)))
-	policy.AllowEvictions(isCache && used-c.opt.Limiter.Overshoot(limit) <= limit)
+func (c *Compressor) idleSeconds() uint32 {
+	return uint32(c.opt.Config.Int(config.ValueCompressionIdle))
 }
-
-// These are thresholds for the free memory, as divisors of the memory limit.
-const (
-	roomyPart = 4  // over 1/4 free: frequently read values are decompressed
-	nearPart  = 5  // under 1/5 free: auto mode compresses idle values
-	fullPart  = 32 // under 1/32 free: values in use are compressed too
-)
-
-// leastData is the keyspace size, in bytes, below which auto mode compresses nothing. The compressor would use more
-// memory than it saves.
-const leastData = 4 << 20
 
 func (c *Compressor) mode() int64 { return c.opt.Config.Int(config.ValueCompression) }
-
-func (c *Compressor) used() int64 { return c.opt.Host.Meter.Limited() }
-
-// limit is the number of bytes within which the server should stay: maxmemory, or else most of the machine.
-func (c *Compressor) limit() int64 {
-	if limit := c.maxMemory.Load(); limit > 0 {
-		return limit
-	}
-	if total := c.opt.Host.Machine.TotalMemory; total > 0 {
-		return total / 4 * 3
-	}
-	return math.MaxInt64
-}
 
 // enabled reports whether values may be compressed when memory is short.
 func (c *Compressor) enabled() bool {
 	if c.mode() == config.CompressAuto {
-		return c.maxMemory.Load() > 0 && c.opt.Keyspace.Used() >= leastData
+		return c.limited.Load() && memory.WorthCompressing(c.opt.Keyspace.Used())
 	}
 	return c.mode() == config.CompressIdle
 }
@@ -176,20 +133,20 @@ const (
 	expandAll        // decompress everything, because compression was turned off
 	compressOld      // recompress only values that keep an old dictionary alive
 	compressIdle
-	compressAll // compress every value that is not hot
+	compressAll // compress the values that were used lately too
 )
 
-// task returns what the background worker should do when memory use is used bytes.
-func (c *Compressor) task(used int64) task {
-	limit, enabled, frames := c.limit(), c.enabled(), c.codec.Stats.Frames.Load()
+// task returns what the background worker should do at u.
+func (c *Compressor) task(u *memory.Usage) task {
+	enabled, frames := c.enabled(), c.codec.Stats.Frames.Load()
 	switch {
 	case c.state.Always:
 		return nothing
-	case c.mode() == config.CompressNothing && frames > 0 && used < limit-limit/roomyPart:
+	case c.mode() == config.CompressNothing && frames > 0 && u.Ample(0):
 		return expandAll
-	case enabled && used > limit-limit/fullPart && c.throttle.benefit.good():
+	case enabled && u.Full() && c.throttle.benefit.good():
 		return compressAll
-	case enabled && (used > limit-limit/nearPart || c.mode() == config.CompressIdle):
+	case enabled && (!u.Ample(0) || c.mode() == config.CompressIdle):
 		return compressIdle
 	case c.mode() == config.CompressAuto && c.codec.HasOld():
 		return compressOld
@@ -197,21 +154,23 @@ func (c *Compressor) task(used int64) task {
 	return nothing
 }
 
-func (c *Compressor) selectionFor(t task) selection {
+func (c *Compressor) selectionFor(t task, u *memory.Usage) selection {
+	hasNothingElse := c.search.stage.Load() >= takingAll && u.Free() < 0
 	return selection{
 		plain:       t != compressOld,
-		idleSeconds: uint32(c.opt.Config.Int(config.ValueCompressionIdle)),
+		idleSeconds: c.idleSeconds(),
 		urgent:      t == compressAll,
+		inUse:       t == compressAll && (u.Evicts() && u.Crowded || hasNothingElse),
 		retry:       uint64(c.state.Rounds()) < c.trainer.retryUntil.Load(),
 	}
 }
 
 // compressBatch gathers, encodes and commits one batch. It runs the encoding through unlocked, which may release the
 // worker lock meanwhile.
-func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func())) tally {
+func (c *Compressor) compressBatch(tx *keyspace.Txn, s selection, unlocked func(func())) tally {
 	b := c.batches.Get().(*batch)
 	defer c.batches.Put(b)
-	b.gather(tx, c.selectionFor(t))
+	b.gather(tx, s)
 	if b.tally.gathered == 0 {
 		return b.tally
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/codec"
-	"sigrun/internal/storage/expansion"
 	"sigrun/internal/testkit"
 )
 
@@ -236,7 +236,7 @@ func TestReadsOfLargeValuesGiveWay(t *testing.T) {
 	awaitInfo(t, c, "sigrun_compressed_values", 1)
 	c.MustDo("GETBIT", "none", "7") // the first call of any command is timed
 	before := c.InfoInt("sigrun_yields")
-	c.Pipeline(repeated(expansion.OftenReads-1, "GETBIT", "bits", "7")...)
+	c.Pipeline(repeated(memory.SteadyUses-1, "GETBIT", "bits", "7")...)
 	if c.InfoInt("sigrun_yields") == before {
 		t.Error("sigrun_yields is unchanged, want the reads to yield to other clients")
 	}

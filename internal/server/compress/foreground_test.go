@@ -51,22 +51,23 @@ func TestSearchInVainPauses(t *testing.T) {
 	}
 }
 
+const loadLimit = 4 << 20
+
 // newLoadCompressor returns a Compressor without periodic work, like that of a server that is starting.
 func newLoadCompressor(f *fixture) *Compressor {
 	zero := func() int64 { return 0 }
 	c := New(Options{
 		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
-		Host:    &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
-		Limiter: &memory.Limiter{},
+		Host:  &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
+		Usage: func() memory.Usage { return memory.Usage{Machine: 1 << 30, MaxMemory: loadLimit, Used: f.ks.Used()} },
 	})
-	f.ks.Reclaim = c.MakeRoom
-	c.Configure(leastData)
+	c.Configure(true)
 	return c
 }
 
 // overfill stores plain values until twice the limit is in use. It takes no other worker lock than its own.
 func (f *fixture) overfill() {
-	for n := 0; f.ks.Used() < 2*leastData; n++ {
+	for n := 0; f.ks.Used() < 2*loadLimit; n++ {
 		k := keyspace.KeyOf([]byte(strconv.Itoa(n)))
 		f.Lock([]keyspace.Key{k})
 		f.Strings().Set(k, []byte(strings.Repeat(testkit.Document(n), 7)), keyspace.NoExpiry)
@@ -74,10 +75,10 @@ func (f *fixture) overfill() {
 	}
 }
 
-// INFO needs every worker lock. The test never releases its own, so MakeRoom has to.
+// INFO needs every worker lock. The test never releases its own, so Shrink has to.
 func TestMakingRoomLetsOthersLook(t *testing.T) {
 	f := newFixture(t)
-	newLoadCompressor(f)
+	c := newLoadCompressor(f)
 	workerLock := f.ks.NewWorkerLock()
 	info := f.ks.NewTxn(workerLock, nil)
 	var looked atomic.Bool
@@ -90,7 +91,7 @@ func TestMakingRoomLetsOthersLook(t *testing.T) {
 	}()
 	testkit.Eventually(t, "the look", func() bool {
 		f.overfill()
-		f.Txn.MakeRoom(keyspace.RoomForStream)
+		c.Shrink(f.Txn, memory.Stream, loadLimit, time.Millisecond)
 		return looked.Load()
 	})
 }

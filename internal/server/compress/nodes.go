@@ -89,10 +89,13 @@ func (s *nodeSearch) jump() (found bool) {
 // gatherNode adds the next node of o that s selects, if there is one. It reports whether the batch may go on to other
 // values.
 func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Object, chain nodecodec.Chain) (more bool) {
+	status := chain.Status()
+	status.InUse = status.InUse && !t.Access().Unused(o.Rec, t.Keyspace().Compression.Expansion.Window())
+	s.urgent = s.urgent && (s.inUse || !status.InUse) // its idle nodes are still taken
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
 	choice := nodeChoice{selection: s, batch: b, t: t, value: o, chain: chain, idle: unused && t.Access().SeesReads()}
 	choice.audience = b.sweep.Audience(t, table, o)
-	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now(), wants: choice.visit}
+	search := nodeSearch{chain: chain, status: status, now: t.Now(), wants: choice.visit}
 
 	found := false
 	if s.urgent {
@@ -100,7 +103,7 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 		found = search.jump()
 		choice.retry = s.retry
 	}
-	if !found && table != keyspace.LoadingTable {
+	if !found && table != keyspace.NewestTable {
 		passIsDue := s.urgent || unused || search.sinceLastPass() >= 1000*int64(s.idleSeconds)
 		if passIsDue && !search.passing() {
 			search.beginPass()
@@ -142,7 +145,7 @@ func (c *nodeChoice) visit(p nodecodec.Position) (take bool) {
 	case n.Length() < codec.MinLength, n.Length() > codec.MaxLength:
 		return false
 	case nodecodec.IsEnd(c.chain, p):
-		return c.takesEnd(n)
+		return c.takesEnd()
 	case n.State == nodecodec.Used && !c.urgent && !c.idle:
 		c.chain.Mark(p, nodecodec.Idle)
 		c.batch.tally.pending = true
@@ -152,14 +155,9 @@ func (c *nodeChoice) visit(p nodecodec.Position) (take bool) {
 }
 
 // takesEnd decides on the first or the last node. The ends of a short stream follow the rules for a whole value.
-func (c *nodeChoice) takesEnd(n nodecodec.Node) bool {
-	if c.chain.PlainSize() > nodecodec.MaxShort || !c.batch.isSpare(c.t, c.selection, c.value) {
-		return false
-	}
-	// An end that is plain although the hand has passed it before is in use, like a value that was expanded.
-	inUse := !c.t.Access().Unused(c.value.Rec, c.idleSeconds) && c.chain.Status().PassEnded != 0
-	hash := keyspace.KeyOf(c.value.Rec.Key()).Hash
-	return !inUse || !c.t.Keyspace().Compression.Expansion.TryProtect(hash, c.chain.PlainSize())
+func (c *nodeChoice) takesEnd() bool {
+	isShort, spared := c.chain.PlainSize() <= nodecodec.MaxShort, c.chain.Status().InUse && !c.inUse
+	return isShort && !spared && c.batch.isSpare(c.t, c.selection, c.value)
 }
 
 func (b *batch) addNode(t *keyspace.Txn, table int, o value.Object, n nodecodec.Node) {
@@ -229,7 +227,7 @@ func (b *batch) expandNode(t *keyspace.Txn, chain nodecodec.Chain) (more bool) {
 	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now()}
 	search.wants = func(p nodecodec.Position) bool {
 		n := chain.Node(p)
-		return n.State == nodecodec.Compressed && t.Keyspace().Compression.Expansion.TakeIfAmple(n.Frame)
+		return n.State == nodecodec.Compressed && t.Keyspace().Compression.Expansion.Ample(n.Frame)
 	}
 	if !search.passing() {
 		search.beginPass()

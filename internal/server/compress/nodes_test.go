@@ -169,15 +169,13 @@ func (f *fixture) addEntry() {
 
 func TestShortStreamInUseIsProtected(t *testing.T) {
 	f := newFixture(t)
-	f.ks.Compression.Expansion.Renew(1 << 20)
 	f.addEntry()
 	f.expectStored("a new stream", idleOnes, 0)
 	f.pass(3 * time.Second)
 	f.expectStored("an idle stream", idleOnes, 1)
 	f.addEntry()
 	f.expectStored("a stream in use", allOnes, 0)
-	f.ks.Compression.Expansion.Renew(0)
-	f.expectStored("without a reserve", allOnes, 1)
+	f.expectStored("as a last resort", evenInUse, 1)
 }
 
 // An LRM policy cannot tell that a key is idle, only that nobody has changed it.
@@ -198,9 +196,8 @@ func TestIdleStreamIsNotProtectedUnderLRM(t *testing.T) {
 	f.locked(func() { f.ks.SetPolicy(eviction.AllKeysLRM, 5, 10, 1) })
 	f.pass(time.Second)
 	for _, what := range []string{"an unchanged stream", "a stream that has been compressed before"} {
-		f.ks.Compression.Expansion.Renew(1 << 20)
 		f.addEntry()
-		f.pass(3 * time.Second)
+		f.pass(30 * time.Second)
 		f.expectStored(what, idleOnes, 1)
 	}
 }

@@ -1,7 +1,10 @@
 package defrag
 
 import (
+	"math"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
@@ -26,6 +29,55 @@ type assists struct {
 	mu       sync.Mutex
 	pass     keyspace.Compaction
 	stubborn int64 // bytes of slack that the last pass failed to remove
+
+	paid atomic.Int64 // how much of offheap.Space.Grown the writers have worked for
+	left atomic.Int64 // bytes of slack that the last AssistHeld has left
+}
+
+// Writers defragment for a time proportional to the new memory that the keyspace has taken from the OS. So they spend
+// no time on it in a server that does not grow, however fragmented it is. If defragmenting does not help, the server
+// can still grow by 25 MB per second.
+const (
+	nanosPerByte = 40
+	// maxUnpaidGrowth is how many bytes of growth can carry over to later calls of Assist. A large write causes
+	// fragmentation only later, through the evictions that follow it.
+	maxUnpaidGrowth = 16 << 20
+)
+
+// Grown reports whether there is growth that Assist has not worked for yet.
+func (r *Reclaimer) Grown() bool { return r.ks.Space().Grown() > r.assists.paid.Load() }
+
+// Assist works for up to atMost if fragmentation is over its limit. Unless it is urgent, it takes only the time that
+// growth has earned, which concurrent calls may count twice. It frees no data, so fragmentation causes no evictions or
+// errors. The owner of tx holds its worker lock and has no partition locked.
+func (r *Reclaimer) Assist(tx *keyspace.Txn, atMost time.Duration, urgent bool) {
+	grown := r.ks.Space().Grown()
+	from := max(r.assists.paid.Load(), grown-maxUnpaidGrowth)
+	to := min(from+int64(atMost)/nanosPerByte, grown)
+	r.assists.paid.Store(to)
+	if !urgent {
+		atMost = time.Duration((to - from) * nanosPerByte)
+	}
+	if limit := r.limit(); r.ks.Slack()+r.ks.Space().Idle() > limit {
+		deadline := clock.Real.Mono().Add(atMost)
+		r.ReturnPages(limit, deadline)
+		r.Defragment(tx, limit, deadline)
+	}
+}
+
+// AssistHeld is for a transaction that is running out of memory. It compacts the partitions that tx has locked, which
+// nobody else can, however long that takes.
+func (r *Reclaimer) AssistHeld(tx *keyspace.Txn) {
+	slack := r.ks.Slack()
+	left := min(r.assists.left.Load(), slack)
+	if slack-left > max(r.limit(), left/fruitfulPart) {
+		var pass keyspace.Compaction
+		pass.PassHeld(tx)
+		r.count(new(keyspace.Compaction), &pass)
+		r.ReturnPages(0, math.MaxInt64)
+		left = r.ks.Slack()
+	}
+	r.assists.left.Store(left)
 }
 
 // ReturnPages returns idle pages to the OS while fragmentation exceeds limit bytes. It stops at the deadline. It needs

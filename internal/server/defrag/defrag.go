@@ -56,15 +56,9 @@ const fullSpeed = 100
 // sliceBlocks is how many blocks one defragmentation step may visit. That takes on the order of ten microseconds.
 const sliceBlocks = 96
 
-// Start starts a Reclaimer that uses the settings in cfg and counts its work in counts. limit returns how many bytes of
+// New returns a Reclaimer that uses the settings in cfg and counts its work in counts. limit returns how many bytes of
 // fragmentation the server tolerates at the moment. The caller holds no worker lock.
-func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
-	r := newReclaimer(ks, cfg, counts, limit)
-	r.running.Go(r.run)
-	return r
-}
-
-func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
+func New(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
 	r := &Reclaimer{
 		ks: ks, cfg: cfg, stats: counts, limit: limit, workerLock: ks.NewWorkerLock(),
 		check: event.NewWakeup(), purge: event.NewWakeup(), quit: make(chan struct{}),
@@ -72,6 +66,9 @@ func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclai
 	r.tx = ks.NewTxn(r.workerLock, nil)
 	return r
 }
+
+// Start begins the background work.
+func (r *Reclaimer) Start() { r.running.Go(r.run) }
 
 // Close ends the work after the present slice. Call it once, before closing the keyspace.
 func (r *Reclaimer) Close() {

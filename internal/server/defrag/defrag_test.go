@@ -23,7 +23,7 @@ func newFragmented(t *testing.T) *Reclaimer {
 	cfg := config.New(config.Options{})
 	testkit.NoError(t, cfg.Assign(config.ActiveDefrag, "no"))
 	testkit.NoError(t, cfg.Assign(config.ActiveDefragCycleUS, "0"))
-	r := newReclaimer(ks, cfg, new(stats.Reclaim), func() int64 { return math.MaxInt64 })
+	r := New(ks, cfg, new(stats.Reclaim), func() int64 { return math.MaxInt64 })
 
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()

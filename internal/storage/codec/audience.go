@@ -23,9 +23,6 @@ type Audiences interface {
 // HasAudiences reports whether any value can have another Audience than 0.
 func (c *Codec) HasAudiences() bool { return c.Audiences != nil && c.Audiences.Differ() }
 
-// AudienceOf returns the audience for which a retained frame was made, or Blind if it has no dictionary.
-func (c *Codec) AudienceOf(f Frame) Audience { return c.slots[f.Dictionary].Load().audience }
-
 // Foreign reports whether a retained frame of a value with audience a has the dictionary of another audience. That
 // happens when the value moves to another key or database, and when the users change.
 func (c *Codec) Foreign(f Frame, a Audience) bool {

@@ -1,5 +1,5 @@
-// Package expansion decides when a compressed value becomes plain again: before it is changed in place, and when it is
-// read often enough for the memory that is left.
+// Package expansion tells the values in steady use from the rest. Such a value is worth its plain size, because each
+// use of a compressed value decodes all of it, and each change encodes it again. Package memory says if there is room.
 package expansion
 
 import (
@@ -7,136 +7,102 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/ds/dict"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/value"
 )
 
-// Policy decides when to decompress the values of one keyspace. The zero value lets no read expand a value. It is safe
-// for concurrent use, but the caller must have locked the partition of any value that it passes. The hash parameters
-// are the hash of the value's key.
+// Policy decides when the compressed values of one keyspace become plain. It is safe for concurrent use, but the caller
+// must have locked the partition of any value that it passes. The hash parameters are the hash of a key.
 type Policy struct {
+	// Usage measures the server. While it is nil, there is no room. Set it before the keyspace is in use.
+	Usage func() memory.Usage
 	// Count is the number of values decompressed so far.
 	Count atomic.Int64
 
-	// often and hot are the remaining budgets, in bytes, for decompressing values that reach OftenReads and HotReads.
-	often, hot atomic.Int64
-	// evicts says that a hot value may also draw on reserve when no memory is free.
-	evicts atomic.Bool
-	// reserve is the remaining budget, in bytes of growth, for protecting expanded values from being compressed again.
-	reserve atomic.Int64
-	// protected holds the low 32 bits of the hashes of keys whose values must stay uncompressed. The high bits choose
-	// the slot.
-	protected [protectedKeys]atomic.Uint32
+	window atomic.Uint32
+	// marks has a bit for each key whose value was needed again after it had been compressed. A record has no bit to
+	// spare, and a false positive only delays compression.
+	marks atomic.Pointer[[markWords]atomic.Uint64]
+	// victims is positive if most of the keys that were evicted last were in steady use.
+	victims atomic.Int32
+
+	// Only the caller of Age uses these.
+	agedAt  clock.Mono
+	windows int
 }
 
-// protectedKeys bounds the number of values that stay plain however short memory is.
-const protectedKeys = 4096
-
-// The reads per second at which a value counts as often read, and as hot.
 const (
-	OftenReads = 4
-	HotReads   = 32
+	markWords = 1 << 14
+	// markWindows is after how many windows all marks are cleared, to get rid of those of deleted keys.
+	markWindows = 10
+	// majority is how many evicted keys it takes to change the answer of Crowded.
+	majority = 8
 )
 
-// A read counts once more for each bytesPerRead of the value, because it decodes them all, however few it wants.
-const bytesPerRead = 32 << 10
+// SetIdle derives the window from the seconds after which an unused value is idle.
+func (p *Policy) SetIdle(seconds uint32) { p.window.Store(min(10*seconds, codec.MaxWindow)) }
 
-// Allow says by how many bytes reads may make the data grow until the next call: for values that are read often, and
-// beyond that for hot ones.
-func (p *Policy) Allow(often, hot int64) {
-	p.often.Store(often)
-	p.hot.Store(hot)
-}
+// Window returns the longest time in seconds between two uses of a value in steady use.
+func (p *Policy) Window() uint32 { return p.window.Load() }
 
-// AllowEvictions says whether hot values may go on expanding, within the reserve, when the budgets of Allow are used
-// up. A cache then evicts other keys for them.
-func (p *Policy) AllowEvictions(allowed bool) { p.evicts.Store(allowed) }
-
-// Renew lets all protected values be compressed again. Values that reads and edits expand from now on are protected,
-// until their total growth reaches reserve bytes.
-func (p *Policy) Renew(reserve int64) {
-	for i := range p.protected {
-		p.protected[i].Store(0)
+// Age forgets what has been learned long ago. One goroutine calls it at least once a second.
+func (p *Policy) Age(now clock.Mono) {
+	if now.Sub(p.agedAt) <= time.Duration(p.Window())*time.Second {
+		return
 	}
-	p.reserve.Store(reserve)
+	p.agedAt, p.windows = now, p.windows+1
+	p.victims.Store(0)
+	if p.windows%markWindows == 0 {
+		p.marks.Store(nil)
+	}
 }
 
-// Reserve returns how many bytes are left of the budget that Renew set for protecting expanded values.
-func (p *Policy) Reserve() int64 { return p.reserve.Load() }
+// largeValue is the length from which decoding a value costs about as much as encoding a typical one.
+const largeValue = 32 << 10
 
-// NoteRead counts a read of the compressed value o at a time, and expands it if it deserves the
-// memory. That cannot be left to the background: a script may read a value a million times before anybody else gets its
-// partition.
+// Admit counts a use of f in the given second, and reports whether f may become plain. An edit has to expand it anyway,
+// so only a read waits for steady use.
+func (p *Policy) Admit(f codec.Frame, uses *codec.ReadCount, edit bool, second int64) bool {
+	weight := 1
+	if edit || f.Length >= largeValue {
+		weight = memory.SteadyUses / 2
+	}
+	steady := uses.Add(weight, second, p.Window()) >= memory.SteadyUses
+	return (steady || edit) && p.Fits(f, steady)
+}
+
+// Fits reports whether there is room for f in its plain form.
+func (p *Policy) Fits(f codec.Frame, steady bool) bool {
+	if p.Usage == nil {
+		return false
+	}
+	u := p.Usage()
+	return u.MayExpand(int64(f.Length-len(f.Body)), steady)
+}
+
+// AdmitNode implements nodecodec.Policy.
+func (p *Policy) AdmitNode(f codec.Frame, uses *codec.ReadCount, edit bool) bool {
+	admitted := p.Admit(f, uses, edit, int64(clock.Real.Mono())/int64(time.Second))
+	if admitted {
+		p.Count.Add(1)
+	}
+	return admitted
+}
+
+// Ample reports whether memory stays plentiful if f becomes plain.
+func (p *Policy) Ample(f codec.Frame) bool {
+	u := p.Usage()
+	return u.Ample(int64(f.Length))
+}
+
+// NoteRead counts a read of the compressed value o, and expands it if it deserves the memory. That cannot be left to
+// the background: a script may read a value a million times before anybody else gets its partition.
 func (p *Policy) NoteRead(hash uint64, o value.Object, now clock.UnixMilli) {
-	if p.admit(o.Frame(), o.Reads(), now.Unix()) {
-		p.expandForUse(hash, o)
+	if p.Admit(o.Frame(), o.Reads(), false, now.Unix()) {
+		p.Mark(hash)
+		p.Expand(o)
 	}
-}
-
-// AdmitNode implements nodecodec.Policy. A node is never protected, but draws on the same reserve. That bounds how much
-// a full server expands only to compress it again.
-func (p *Policy) AdmitNode(f codec.Frame, reads *codec.ReadCount) bool {
-	if !p.admit(f, reads, int64(clock.Real.Mono())/int64(time.Second)) {
-		return false
-	}
-	spend(&p.reserve, f)
-	p.Count.Add(1)
-	return true
-}
-
-// admit counts a read of f in the given second, and reports whether f deserves to be expanded. If so, it has charged
-// the growth to a budget, or else the caller must charge it to the reserve.
-func (p *Policy) admit(f codec.Frame, count *codec.ReadCount, second int64) bool {
-	weight := min(1+f.Length/bytesPerRead, HotReads/2)
-	reads := count.Add(weight, second)
-	if reads == weight {
-		return false // a single read may just be a backup tool that reads all keys
-	}
-	if reads < HotReads {
-		return reads >= OftenReads && spend(&p.often, f)
-	}
-	return p.TakeFree(f) || p.evicts.Load() && p.reserve.Load() >= growth(f)
-}
-
-// TakeFree reports whether free memory allows expanding f, and charges the growth to a budget if so. It implements
-// nodecodec.Policy.
-func (p *Policy) TakeFree(f codec.Frame) bool { return spend(&p.often, f) || spend(&p.hot, f) }
-
-// growth returns by how many bytes decompressing f would grow it.
-func growth(f codec.Frame) int64 { return int64(max(f.Length-len(f.Body), 1)) }
-
-// expandForUse decompresses o, and protects it from being compressed again if p.reserve allows. Without that limit, a
-// client that touches one value after another would fill the memory with protected values.
-func (p *Policy) expandForUse(hash uint64, o value.Object) {
-	if spend(&p.reserve, o.Frame()) {
-		p.protect(hash)
-	}
-	p.Expand(o)
-}
-
-// spend deducts the growth of f from allowance, and reports whether there was enough.
-func spend(allowance *atomic.Int64, f codec.Frame) bool {
-	if allowance.Load() < growth(f) {
-		return false
-	}
-	allowance.Add(-growth(f))
-	return true
-}
-
-// BeforeEdit prepares a value for a change in place. It decompresses the value if needed, and clears its incompressible
-// flag.
-func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
-	if o.Compressed() {
-		p.expandForUse(hash, o)
-	}
-	o.Rec.SetResidency(dict.Plain) // the record may have been marked Incompressible
-}
-
-// MayStayPlain reports whether the compressed value o may stay plain after a command has removed a part of it: if there
-// is free memory, or if the value is hot. The command counts as a read.
-func (p *Policy) MayStayPlain(o value.Object, now clock.UnixMilli) bool {
-	return p.TakeFree(o.Frame()) || p.admit(o.Frame(), o.Reads(), now.Unix())
 }
 
 // Expand makes the compressed value o plain.
@@ -145,21 +111,34 @@ func (p *Policy) Expand(o value.Object) {
 	p.Count.Add(1)
 }
 
-// TakeIfAmple is like TakeFree, but only spends the budget for often-read values, which exists while memory is ample.
-func (p *Policy) TakeIfAmple(f codec.Frame) bool { return spend(&p.often, f) }
-
-// TryProtect protects a key whose value has that many plain bytes, if the reserve allows. It reports whether it did.
-func (p *Policy) TryProtect(hash uint64, bytes int) bool {
-	protected := spend(&p.reserve, codec.Frame{Length: bytes})
-	if protected {
-		p.protect(hash)
+// Mark notes that the value of a key was needed after it had been compressed.
+func (p *Policy) Mark(hash uint64) {
+	marks := p.marks.Load()
+	if marks == nil {
+		marks = new([markWords]atomic.Uint64)
+		p.marks.Store(marks)
 	}
-	return protected
+	marks[hash>>32%markWords].Or(1 << (hash % 64))
 }
 
-func (p *Policy) protect(hash uint64) { p.place(hash).Store(uint32(hash)) }
+// Marked reports whether Mark was called for a key lately.
+func (p *Policy) Marked(hash uint64) bool {
+	marks := p.marks.Load()
+	return marks != nil && marks[hash>>32%markWords].Load()&(1<<(hash%64)) != 0
+}
 
-// Protected reports whether a key's value should stay plain until it is idle, even if memory is short.
-func (p *Policy) Protected(hash uint64) bool { return p.place(hash).Load() == uint32(hash) }
+// NoteVictim is called with each key that is evicted.
+func (p *Policy) NoteVictim(inUse bool) {
+	switch n := p.victims.Load(); {
+	case inUse && n < majority:
+		p.victims.Store(n + 1)
+	case !inUse && n > -majority:
+		p.victims.Store(n - 1)
+	}
+}
 
-func (p *Policy) place(hash uint64) *atomic.Uint32 { return &p.protected[hash>>32%protectedKeys] }
+// NoteNoVictim is called when nothing is left to evict.
+func (p *Policy) NoteNoVictim() { p.victims.Store(majority) }
+
+// Crowded reports whether the values in steady use do not fit uncompressed.
+func (p *Policy) Crowded() bool { return p.victims.Load() > 0 }

@@ -25,12 +25,19 @@ func (s *Sweep) Audience(t *Txn, table int, o value.Object) codec.Audience {
 	switch {
 	case !c.HasAudiences():
 		return 0
-	case table == LoadingTable:
-		return t.loading.audience
+	case table == NewestTable:
+		return t.Audience(t.newest.key.B, o)
 	case s.at.tb.staged:
 		return c.Audiences.Of(s.at.tb.stagedDB, o.Rec.Key(), o.TypeName())
 	}
 	return c.Audiences.Of(t.ks.Number(table), o.Rec.Key(), o.TypeName())
+}
+
+// noteAudience tells the code that changes the nodes of o, which knows no key, with which dictionary to compress them.
+func (t *Txn) noteAudience(k Key, o value.Object) {
+	if chain := o.Nodes(); chain != nil && chain.Status().Saved != 0 {
+		o.Heap.EditedAudience = uint64(t.Audience(k.B, o))
+	}
 }
 
 // VisibleOutside is the number of bytes outside the record of o that users are told. o is in the selected database.

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"sigrun/internal/storage/value"
@@ -52,6 +53,7 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 		t.settleSlots()
 	}
 	t.Locks.LockPartition(c.nextPartition(t.ks).index)
+	defer t.Unlock()
 	return c.slice(t, budget)
 }
 
@@ -61,7 +63,21 @@ func (c *Compaction) TryStep(t *Txn, budget int) (done, stalled bool) {
 	if t.Locks.LockPartitionUnlessStalled(c.nextPartition(t.ks).index).Exists() {
 		return false, true
 	}
+	defer t.Unlock()
 	return c.slice(t, budget), false
+}
+
+// PassHeld does a whole pass over the partitions that t has locked. Their owner is between two commands, and so keeps
+// no Ref either.
+func (c *Compaction) PassHeld(t *Txn) {
+	for _, part := range t.ks.partitions {
+		if t.Locks.Holds(part.index) {
+			c.partitions = append(c.partitions, partitionCompaction{part: part})
+		}
+	}
+	for len(c.partitions) > 0 {
+		c.slice(t, math.MaxInt)
+	}
 }
 
 // nextPartition advances to the next unfinished partition, round-robin, and returns it.
@@ -75,11 +91,10 @@ func (c *Compaction) nextPartition(ks *Keyspace) *partition {
 	return c.partitions[c.turn].part
 }
 
-// slice defragments about budget blocks of the current partition, which t has locked, and then unlocks it. It reports
+// slice defragments about budget blocks of the current partition, which t has locked. It reports
 // whether the whole pass is complete.
 func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 	s := &c.partitions[c.turn]
-	defer t.Unlock()
 	c.Mover.Heap, c.Mover.Budget = s.part.heap, budget
 	s.part.heap.TakeBack(budget)
 	for ; !c.Mover.Spent(); c.Mover.Budget-- {

@@ -68,8 +68,8 @@ const sweepRecords = 256
 func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) {
 	s.Visited, s.Skipped, s.Frozen = 0, false, false
 	s.again, s.wantsNodes = false, true
-	if t.loading.visit {
-		s.visitLoading(t, visit)
+	if t.newest.visit {
+		s.visitNewest(t, visit)
 		return
 	}
 	c := &t.ks.Compression
@@ -159,10 +159,14 @@ func (s *Sweep) TryLock(t *Txn) bool {
 // Find looks a key up again after TryLock. Its value, and even the table, may have been replaced since Next. ok is
 // false if the key is absent.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
-	if table == LoadingTable {
-		return t.loading.object, true
+	if table == NewestTable {
+		return s.findNewest(t)
 	}
 	s.at.tb = t.ks.tableAt(s.at.part, table)
+	return s.seek(k)
+}
+
+func (s *Sweep) seek(k Key) (o value.Object, ok bool) {
 	if s.at.tb == nil || !s.at.seek(k) {
 		return o, false
 	}

@@ -169,6 +169,7 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate, sparedBy
 	if a := l.tb.adaptive; a != nil && a.IsRecent(k.Hash) {
 		return 0
 	}
+	t.ks.Compression.Expansion.NoteVictim(t.inSteadyUse(k, l.object()))
 	before := l.part.heap.Used()
 	// Count the bytes that will be freed in the background, or the caller would evict more keys to make up for them.
 	later := int64(0)

@@ -42,12 +42,12 @@ import (
 	"fmt"
 	"math/bits"
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/eviction/forecast"
@@ -122,7 +122,9 @@ type Keyspace struct {
 	// Tier is nil without Options.Tier.
 	Tier *Tier
 	// Reclaim, unless nil, is called by Txn.MakeRoom to free memory. Set it before the keyspace is in use.
-	Reclaim func(t *Txn, limit time.Duration)
+	Reclaim func(t *Txn, c memory.Caller) (full bool)
+	// Relieve is like Reclaim for Txn.BeginUnadmitted, where t has partitions locked. It returns memory.Usage.Strained.
+	Relieve func(t *Txn) (strained bool)
 	// Forecast predicts the hit ratio under other memory limits.
 	Forecast forecast.Forecast
 }

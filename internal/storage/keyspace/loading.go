@@ -4,42 +4,62 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/value"
 )
 
-// loadingValue is a long value that a loader is still building, and that is therefore in no table. A queue may fit into
-// memory only if it is compressed, so it has to be compressed while it is loaded.
-type loadingValue struct {
-	part     *partition // nil if there is no such value
-	object   value.Object
-	audience codec.Audience
-	visit    bool // the next call of Sweep.Next visits the value
+// newest is the value that the owner of a Txn is writing. It is the likeliest to be plain, and a sweep might have to
+// pass millions of small keys to find it. So the Sweeps that use the Txn begin there.
+type newest struct {
+	key  Key
+	slot int
+	// unfinished is set for a long value that a loader is still building, and that is therefore in no table. A queue
+	// may fit into memory only if it is compressed, so it has to be compressed while it is loaded.
+	unfinished value.Object
+	visit      bool // the next call of Sweep.Next visits the value
 }
 
-// LoadingTable is the table that Sweep.Next reports for the value of Txn.Loading.
-const LoadingTable = -1
+// NewestTable is the table that Sweep.Next reports for the value of SweepFirst or SweepUnfinished.
+const NewestTable = -1
 
-// Loading calls makeRoom, during which the Sweeps that use t begin with an unfinished value. The value has the given
-// kind and word, and its blocks are in the heap of k. Only its nodes may be compressed.
-func (t *Txn) Loading(k Key, kind dict.Kind, word uint64, makeRoom func()) {
+// SweepFirst makes the Sweeps that use t begin with the value of k in the selected database, until ForgetFirst.
+func (t *Txn) SweepFirst(k Key) { t.newest = newest{key: k, slot: t.db, visit: true} }
+
+// SweepUnfinished is like SweepFirst for a value that has the given kind and word, and whose blocks are in the heap of
+// k. Only its nodes may be compressed.
+func (t *Txn) SweepUnfinished(k Key, kind dict.Kind, word uint64) {
 	shape := dict.Shape{Kind: kind, Expiry: NoExpiry}
 	record := make([]byte, shape.Size(0))
 	dict.PutWord(shape.Write(unsafe.Pointer(&record[0]), nil), word)
-	part := t.ks.partitionOf(k.Hash)
-	o := value.Object{Heap: part.heap, Rec: dict.In(record)}
-	t.loading = loadingValue{part, o, t.Audience(k.B, o), true}
-	makeRoom()
-	t.loading = loadingValue{}
+	t.SweepFirst(k)
+	t.newest.unfinished = value.Object{Heap: t.ks.partitionOf(k.Hash).heap, Rec: dict.In(record)}
 }
 
-// visitLoading is Sweep.Next for the value of Txn.Loading.
-func (s *Sweep) visitLoading(t *Txn, visit func(table int, o value.Object) bool) {
-	s.at.part = t.loading.part
+// ForgetFirst undoes SweepFirst.
+func (t *Txn) ForgetFirst() { t.newest = newest{} }
+
+// HasFirst reports whether the next call of Sweep.Next visits the value of SweepFirst.
+func (t *Txn) HasFirst() bool { return t.newest.visit }
+
+// visitNewest is Sweep.Next for the value of SweepFirst.
+func (s *Sweep) visitNewest(t *Txn, visit func(table int, o value.Object) bool) {
+	t.newest.visit = false
+	s.at.part = t.ks.partitionOf(t.newest.key.Hash)
 	if !s.TryLock(t) {
 		return
 	}
 	defer t.Unlock()
-	visit(LoadingTable, t.loading.object)
-	t.loading.visit = s.again
+	if o, ok := s.findNewest(t); ok {
+		visit(NewestTable, o)
+		t.newest.visit = s.again
+	}
+}
+
+func (s *Sweep) findNewest(t *Txn) (o value.Object, ok bool) {
+	if t.newest.unfinished.Heap != nil {
+		return t.newest.unfinished, true
+	}
+	defer t.selectSlot(t.db)
+	t.db = t.newest.slot
+	_, s.at.tb = t.locate(t.newest.key)
+	return s.seek(t.newest.key)
 }

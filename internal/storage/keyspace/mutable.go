@@ -25,11 +25,7 @@ func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 }
 
 // Open is like Txn.Mutate, but fills in m. Hot paths use it because a Mutable is costly to copy.
-func (m *Mutable) Open(t *Txn, k Key) bool { return m.OpenFor(t, k, true) }
-
-// OpenFor is like Open. mayGrow is false for a command that is admitted even if memory is full. A value that such a
-// command expands is compressed again when the command ends, unless there is room.
-func (m *Mutable) OpenFor(t *Txn, k Key, mayGrow bool) bool {
+func (m *Mutable) Open(t *Txn, k Key) bool {
 	m.t, m.k = t, k
 	if !t.find(k, &m.l) {
 		m.Object = value.Object{}
@@ -41,11 +37,10 @@ func (m *Mutable) OpenFor(t *Txn, k Key, mayGrow bool) bool {
 	if m.Rec.Residency() != dict.Plain {
 		m.l.recall(t, k)
 		m.Object = m.l.object()
-		if mayGrow {
-			t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
-		} else {
-			t.expandToRemove(k, m.Object)
-		}
+		t.expandToEdit(k, m.Object)
+	}
+	if t.ks.Compression.Codec.HasAudiences() {
+		t.noteAudience(k, m.Object)
 	}
 	if !t.in(NoTouch) {
 		t.access.Touch(m.Rec, eviction.Write)

@@ -18,6 +18,7 @@ const (
 // put creates or overwrites the record of k with shape s, and returns its value bytes for the caller to fill. found is
 // the result of Txn.find. Any blocks of the old value are freed.
 func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
+	t.noteStored(k)
 	if !found {
 		l.part.changed(t, k)
 		if s.Expiry == KeepTTL {
@@ -29,6 +30,9 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	l.part.changed(t, k)
 	o := l.object()
 	if o.Rec.Kind() >= dict.KindBlob { // a shorter string has nothing outside its record
+		if o.Compressed() {
+			t.noteOverwrite(k, o)
+		}
 		t.useBudget(l.part)
 		l.tb.forget(t.ks, o)
 		t.ks.free(l.part, o)

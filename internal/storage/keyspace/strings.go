@@ -92,7 +92,10 @@ func (s Strings) Edit(k Key, n int) []byte {
 	l.part.preserve(l.tb, o) // before the value expands or is recalled, so that the snapshot gets the small form
 	l.recall(t, k)
 	o = l.object()
-	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
+	t.expandToEdit(k, o)
+	if t.decoded.strained && n > 2*o.StringLen() { // or each APPEND would compress the whole string
+		t.noteStored(k)
+	}
 	l.part.changed(t, k)
 	switch {
 	case o.Rec.Kind() == dict.KindBlob:

@@ -90,7 +90,7 @@ type Txn struct {
 	cold               coldState
 	decoded            decodedValues
 	touched            []touchedKey // see always.go
-	loading            loadingValue
+	newest             newest
 
 	readViews      []*ReadView // see earlierReadViews
 	knowsReadViews bool

@@ -1,8 +1,7 @@
 package keyspace
 
 import (
-	"time"
-
+	"sigrun/internal/memory"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -30,6 +29,10 @@ type Usage struct {
 	ks    *Keyspace
 	batch offheap.Batch
 	heaps []*offheap.Heap // the heaps that report to batch until the Txn unlocks their partitions
+
+	// strained is the result of Keyspace.Relieve when Keyspace.Used was checkedAt, and Space.Grown was grownAt.
+	strained           bool
+	checkedAt, grownAt int64
 }
 
 // OpenBudget lets Keyspace.Used lag behind the Txn's changes until CloseBudget.
@@ -70,21 +73,9 @@ func (u *Usage) releaseHeaps() {
 	u.heaps = u.heaps[:0]
 }
 
-// Time limits for MakeRoom. A load must stay within the memory limit, even if that slows it down. The replication
-// stream gets less time, because a replica must not fall far behind its primary.
-const (
-	RoomForLoad   = 100 * time.Millisecond
-	RoomForStream = 2 * time.Millisecond
-)
-
-// MakeRoom frees memory for writers that skip the admission check, such as loaders. While memory is above its limit, it
-// defragments and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above
-// the limit. With a working disk tier, it waits for offloading first.
+// MakeRoom frees memory for a caller that replays, and reports whether the server is full. It may wait for the disk or
+// for compression.
 //
 // The owner of t holds its worker lock and has no partition locked. Global transactions may run meanwhile, as in
 // Locks.WithoutWorkerLock.
-func (t *Txn) MakeRoom(limit time.Duration) {
-	if t.ks.Reclaim != nil {
-		t.ks.Reclaim(t, limit)
-	}
-}
+func (t *Txn) MakeRoom(c memory.Caller) (full bool) { return t.ks.Reclaim != nil && t.ks.Reclaim(t, c) }

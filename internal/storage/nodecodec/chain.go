@@ -41,6 +41,8 @@ type Status struct {
 
 	Left      uint32 // how many more nodes the present pass visits; 0 between passes
 	PassEnded uint32 // when the last pass ended, in Unix milliseconds modulo 2^32
+
+	InUse bool // a node was needed again after it had been compressed
 }
 
 // Chain is the sequence of nodes of one value. None of its methods counts as an access to a node, or changes what the
@@ -73,16 +75,18 @@ const MaxShort = 64 << 10
 // IsEnd reports whether p is the first or the last node of c.
 func IsEnd(c Chain, p Position) bool { return p == c.End(false) || p == c.End(true) }
 
-// IsEndOfLong reports whether p is an end of a value that is not short. Such a node is never compressed.
-func IsEndOfLong(c Chain, p Position) bool { return c.PlainSize() > MaxShort && IsEnd(c, p) }
+// mayCompress reports whether the node at p is plain, and may be compressed. The ends of a long value may not.
+func mayCompress(c Chain, p Position) bool {
+	n := c.Node(p)
+	isEndOfLong := c.PlainSize() > MaxShort && IsEnd(c, p)
+	return n.State != Compressed && 0 < n.Length() && n.Length() <= codec.MaxLength && !isEndOfLong
+}
 
 // CompressAll compresses all nodes of c that may be compressed, even if that saves nothing. It is for tests.
 func CompressAll(c Chain, e *codec.Encoder, a codec.Audience) {
 	for p := c.End(false); p != (Position{}); p = c.Beside(p, false) {
-		n := c.Node(p)
-		compressible := n.State != Compressed && 0 < n.Length() && n.Length() <= codec.MaxLength
-		if compressible && !IsEndOfLong(c, p) {
-			c.Compress(p, e.EncodeAnyway(a, n.Plain))
+		if mayCompress(c, p) {
+			c.Compress(p, e.EncodeAnyway(a, c.Node(p).Plain))
 		}
 	}
 }

@@ -24,10 +24,8 @@ type Shared struct {
 
 // Policy decides when a node may be plain again.
 type Policy interface {
-	// AdmitNode counts a read that has to decode f, and reports whether the node should be expanded.
-	AdmitNode(f codec.Frame, reads *codec.ReadCount) bool
-	// TakeFree reports whether there is free memory for expanding f, and counts that memory as used if so.
-	TakeFree(f codec.Frame) bool
+	// AdmitNode counts a read or an edit that has to decode f, and reports whether the node may become plain.
+	AdmitNode(f codec.Frame, uses *codec.ReadCount, edit bool) bool
 }
 
 func sharedOf(h *offheap.Heap) *Shared { return h.Space().CompressedNodes.(*Shared) }
@@ -98,13 +96,14 @@ func cacheOf(h *offheap.Heap) *codec.Cache {
 
 // Read returns the contents of a compressed node for a command. They must not be changed, and are valid until Read is
 // called for another node of the same heap. If ok is false, the node is read so often that the caller should expand it
-// instead.
-func Read(h *offheap.Heap, block offheap.Ref) (contents []byte, ok bool) {
+// instead. status is that of the node's value.
+func Read(h *offheap.Heap, block offheap.Ref, status *Status) (contents []byte, ok bool) {
 	s, cache, f := sharedOf(h), cacheOf(h), Frame(h, block)
 	if cached := cache.Find(s.Codec, f); cached != nil {
 		return cached, true
 	}
-	if s.Policy.AdmitNode(f, CompressedNode(h, block).Reads) {
+	if s.Policy.AdmitNode(f, CompressedNode(h, block).Reads, false) {
+		status.InUse = true
 		return nil, false
 	}
 	return cache.Decode(s.Codec, f), true
@@ -133,32 +132,39 @@ func Expand(h *offheap.Heap, block offheap.Ref, store func(contents []byte) offh
 	return plain
 }
 
-// Removal covers the removal of elements from a compressed node. A full server does not refuse removals, so the node
-// is compressed again afterwards, unless there is free memory or the node is hot. The zero value needs no End.
-type Removal struct {
+// Edit covers a change of a compressed node, which is compressed again afterwards unless there is room. The zero value
+// needs no End.
+type Edit struct {
 	recompress bool
-	audience   codec.Audience  // that of the old frame: a removal adds no content that could test a guess
-	reads      codec.ReadCount // what the node has counted, so that it can become hot
+	uses       codec.ReadCount // what the node has counted, so that steady use is noticed
 }
 
-// BeginRemoval is called before the compressed node in block is expanded. It counts as a read.
-func BeginRemoval(h *offheap.Heap, block offheap.Ref) Removal {
-	policy, n := sharedOf(h).Policy, CompressedNode(h, block)
-	mayStay := policy.TakeFree(n.Frame) || policy.AdmitNode(n.Frame, n.Reads)
-	return Removal{!mayStay, sharedOf(h).Codec.AudienceOf(n.Frame), *n.Reads}
-}
-
-// End is called after the removal, if NeedsEnd is true and the node still exists.
-// It is the node at p of c, whose heap is h.
-func (r Removal) End(h *offheap.Heap, c Chain, p Position) {
-	if IsEndOfLong(c, p) {
-		return
-	}
-	sharedOf(h).Codec.EncodeOne(r.audience, c.Node(p).Plain, func(f codec.Frame) {
-		c.Compress(p, f)
-		*c.Node(p).Reads = r.reads
-	})
+// BeginEdit is called before the compressed node in block is expanded. status is that of the node's value.
+func BeginEdit(h *offheap.Heap, block offheap.Ref, status *Status) Edit {
+	n := CompressedNode(h, block)
+	mayStay := sharedOf(h).Policy.AdmitNode(n.Frame, n.Reads, true)
+	status.InUse = status.InUse || mayStay
+	return Edit{!mayStay, *n.Reads}
 }
 
 // NeedsEnd reports whether the caller has to call End.
-func (r Removal) NeedsEnd() bool { return r.recompress }
+func (e Edit) NeedsEnd() bool { return e.recompress }
+
+// End is called after the change, if NeedsEnd is true, for each node that now holds a part of the edited one. That is
+// the node at p of c, whose heap is h. The keyspace has set h.EditedAudience.
+func (e Edit) End(h *offheap.Heap, c Chain, p Position) {
+	if !mayCompress(c, p) {
+		return
+	}
+	sharedOf(h).Codec.EncodeOne(codec.Audience(h.EditedAudience), c.Node(p).Plain, func(f codec.Frame) {
+		c.Compress(p, f)
+		*c.Node(p).Reads = e.uses
+	})
+}
+
+// CompressNodes compresses the nodes of c that shrink. h is the heap of c.
+func CompressNodes(h *offheap.Heap, c Chain) {
+	for p := c.End(false); p != (Position{}); p = c.Beside(p, false) {
+		Edit{}.End(h, c, p)
+	}
+}

@@ -139,6 +139,16 @@ func (o Object) WithFlat(use func(flat []byte)) {
 	flatBuffers.Put(buf)
 }
 
+// WithFlatOfPlain is like WithFlat for a value that is Compressible. It does not call use if AppendFlat fails.
+func (o Object) WithFlatOfPlain(use func(flat []byte)) {
+	buf, ok := flatBuffers.Get().(*[]byte), false
+	*buf, ok = o.AppendFlat((*buf)[:0])
+	if ok {
+		use(*buf)
+	}
+	flatBuffers.Put(buf)
+}
+
 // NeedsDecoding reports whether o is a compressed collection, whose type can only read the result of Decode.
 func (o Object) NeedsDecoding() bool { return o.Compressed() && compressions[o.Rec.Kind()].collection }
 

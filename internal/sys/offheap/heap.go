@@ -36,6 +36,8 @@ type Heap struct {
 
 	// DecodedNodes belongs to the code that reads the heap's compressed nodes. Only the heap's owner may use it.
 	DecodedNodes any
+	// EditedAudience is like DecodedNodes. It is the codec.Audience of the value whose nodes are being changed.
+	EditedAudience uint64
 
 	postpone func(r Ref, p Purpose) bool
 }

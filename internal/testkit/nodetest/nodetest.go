@@ -14,7 +14,7 @@ import (
 type Compressor struct {
 	codec   codec.Codec
 	encoder *codec.Encoder
-	expands bool // there is room: reads expand the nodes that they have to decode, and removals leave them plain
+	expands bool // there is room: reads expand the nodes that they have to decode, and edits leave them plain
 }
 
 // New returns a Compressor. The test fails if a frame has not been freed when it ends.
@@ -36,10 +36,7 @@ func (c *Compressor) Serve(h *offheap.Heap) *offheap.Heap {
 }
 
 // AdmitNode implements nodecodec.Policy.
-func (c *Compressor) AdmitNode(codec.Frame, *codec.ReadCount) bool { return c.expands }
-
-// TakeFree implements nodecodec.Policy.
-func (c *Compressor) TakeFree(codec.Frame) bool { return c.expands }
+func (c *Compressor) AdmitNode(codec.Frame, *codec.ReadCount, bool) bool { return c.expands }
 
 // CompressAll compresses all nodes that the server may compress.
 func (c *Compressor) CompressAll(chain nodecodec.Chain) { nodecodec.CompressAll(chain, c.encoder, 0) }

@@ -1,6 +1,8 @@
 package quicklist
 
 import (
+	"cmp"
+
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
@@ -17,7 +19,7 @@ func (c chain) read(n *node) []byte {
 	case nodecodec.Idle:
 		n.setState(nodecodec.Used)
 	case nodecodec.Compressed:
-		if contents, ok := nodecodec.Read(c.h, n.block()); ok {
+		if contents, ok := nodecodec.Read(c.h, n.block(), &c.root.compression); ok {
 			return contents
 		}
 		c.expand(n)
@@ -40,6 +42,34 @@ func (c chain) markUsed(r offheap.Ref) {
 		c.expand(n)
 	}
 	n.setState(nodecodec.Used)
+}
+
+// beginEdit is called before node r is changed. If endEdit has work to do, the hand keeps the place.
+func (c chain) beginEdit(r offheap.Ref) (e nodecodec.Edit) {
+	if n := c.node(r); n.compressed() {
+		e = nodecodec.BeginEdit(c.h, n.block(), &c.root.compression)
+	}
+	if e.NeedsEnd() {
+		c.root.compression.Hand = positionOf(r)
+	}
+	return e
+}
+
+// editReach is how many nodes to each side an edit can split off or merge.
+const editReach = 2
+
+// endEdit compresses the nodes that an edit has left plain, unless there is room for them.
+func (c chain) endEdit(e nodecodec.Edit) {
+	if !e.NeedsEnd() {
+		return
+	}
+	r := cmp.Or(refOf(c.root.compression.Hand), c.root.head)
+	for range editReach {
+		r = cmp.Or(c.before(r), r)
+	}
+	for i := 0; i <= 2*editReach && r != 0; i, r = i+1, c.node(r).next() {
+		e.End(c.h, nodeChain{c}, positionOf(r))
+	}
 }
 
 // expand decompresses node n.

@@ -38,14 +38,14 @@ func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back
 		return 1
 	}
 	lp := c.read(n)
-	var removal nodecodec.Removal
+	var removal nodecodec.Edit
 	mustCopy := c.unsaved(r) || n.compressed()
 	if mustCopy {
 		if listpack.FindMatch(lp, listpack.First(lp), m, 0) == listpack.End {
 			return 0
 		}
 		if n.compressed() {
-			removal = nodecodec.BeginRemoval(c.h, n.block())
+			removal = nodecodec.BeginEdit(c.h, n.block(), &c.root.compression)
 		}
 		c.makeWritable(r)
 		c.shield(r)

@@ -7,6 +7,11 @@ import (
 
 // Insert puts b before the element at c, or after it. It must not point into the list.
 func (c Cursor) Insert(b []byte, after bool) {
+	defer c.chain.endEdit(c.chain.beginEdit(c.r))
+	c.insert(b, after)
+}
+
+func (c Cursor) insert(b []byte, after bool) {
 	c.chain.seeker().dropIndex()
 	c.chain.root.count++
 	n := c.chain.node(c.r)
@@ -89,12 +94,13 @@ func (c Cursor) insertSplit(b []byte, after bool) {
 
 // Replace puts b in the place of the element at c. It must not point into the list.
 func (c Cursor) Replace(b []byte) {
+	defer c.chain.endEdit(c.chain.beginEdit(c.r))
 	n, large := c.chain.node(c.r), isLarge(len(b), c.chain.fill())
 	switch {
 	case n.plain() && large:
 		c.chain.replacePlain(c.r, b)
 	case n.plain():
-		c.Insert(b, true)
+		c.insert(b, true)
 		c.chain.remove(c.r)
 	case large:
 		c.replaceByLarge(b)

@@ -2,6 +2,7 @@ package streamlog
 
 import (
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -22,6 +23,8 @@ func (s Stream) Append(id ID, pairs [][]byte, l Limits) {
 	for _, b := range pairs {
 		payload += len(b)
 	}
+	edit := s.blocks().openTail()
+	tail := s.r.tailKey
 	if s.blocks().tailTakes(payload, l) {
 		s.blocks().appendTail(id, pairs)
 	} else {
@@ -33,6 +36,25 @@ func (s Stream) Append(id ID, pairs [][]byte, l Limits) {
 	if s.r.length == 1 {
 		s.r.first = id
 	}
+	if edit.NeedsEnd() {
+		edit.End(s.blocks().mem.h, s.Chain(), positionOf(tail))
+	}
+}
+
+// openTail makes root.tail refer to the last block, if there is one, and makes that block plain.
+func (bs blocks) openTail() (edit nodecodec.Edit) {
+	r := bs.r
+	if r.tail != 0 || r.nodes.count == 0 {
+		return edit
+	}
+	last := r.nodes.seekBack(bs.mem, MaxID)
+	s := slotIn(last.words())
+	if s.compressed() {
+		edit = nodecodec.BeginEdit(bs.mem.h, s.ref(), &r.compression)
+	}
+	bs.makeWritable(s)
+	r.tailKey, r.tail = last.id(), s.ref()
+	return edit
 }
 
 // tailTakes reports whether the last block can take payload bytes more; if not a
@@ -41,12 +63,6 @@ func (bs blocks) tailTakes(payload int, l Limits) bool {
 	r := bs.r
 	if r.nodes.count == 0 {
 		return false
-	}
-	if r.tail == 0 {
-		last := r.nodes.seekBack(bs.mem, MaxID)
-		s := slotIn(last.words())
-		bs.makeWritable(s)
-		r.tailKey, r.tail = last.id(), s.ref()
 	}
 	if l.Bytes <= 0 || l.Bytes > MaxEntry {
 		l.Bytes = MaxEntry

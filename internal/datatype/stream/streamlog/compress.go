@@ -41,7 +41,7 @@ func (bs blocks) read(s *slot) []byte {
 	case nodecodec.Idle:
 		*s = s.withState(nodecodec.Used)
 	case nodecodec.Compressed:
-		if lp, ok := nodecodec.Read(bs.mem.h, s.ref()); ok {
+		if lp, ok := nodecodec.Read(bs.mem.h, s.ref(), &bs.r.compression); ok {
 			return lp
 		}
 		bs.makeWritable(s)
@@ -52,9 +52,9 @@ func (bs blocks) read(s *slot) []byte {
 // removeFrom calls edit to mark entries of the block at s as deleted. edit gets the whole block, in which positions in
 // the listpack are still valid, and returns how many entries it has marked.
 func (bs blocks) removeFrom(key ID, s *slot, edit func(lp []byte) (removed int64)) {
-	var removal nodecodec.Removal
+	var removal nodecodec.Edit
 	if s.compressed() {
-		removal = nodecodec.BeginRemoval(bs.mem.h, s.ref())
+		removal = nodecodec.BeginEdit(bs.mem.h, s.ref(), &bs.r.compression)
 	}
 	bs.shieldNode(key, *s) // first, so that the snapshot gets the compressed form
 	bs.makeWritable(s)

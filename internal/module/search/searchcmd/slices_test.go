@@ -217,12 +217,12 @@ func TestInfoTakesNoLock(t *testing.T) {
 
 func TestAQueryPaysForOldValues(t *testing.T) {
 	large := "HSET d:%d x " + strings.Repeat("x", 100<<10)
-	small := budget.Usage{Machine: 8 << 20, Room: 4 << 20}
+	small := memory.Usage{Machine: 8 << 20, Room: 4 << 20}
 	limiter := &memory.Limiter{Measure: func() int64 { return 0 }}
 	limiter.Configure(small.Machine/2, false)
 	for name, limit := range map[string]func(*world){
 		"its budget": func(w *world) {
-			w.reader.Settings.Memory = &budget.Pool{Limiter: limiter, Usage: func() budget.Usage { return small }}
+			w.reader.Settings.Memory = &budget.Pool{Limiter: limiter, Usage: func() memory.Usage { return small }}
 		},
 		"the writers": func(w *world) {
 			w.writer.lockingAll(func() { w.Memory = func() search.Memory { return search.Memory{Usage: small} } })

@@ -1,0 +1,121 @@
+package memory
+
+import (
+	"cmp"
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/base/event"
+)
+
+// DataLimit is the limit on a server's data. The zero value is no limit. It is safe for concurrent use.
+type DataLimit struct {
+	bytes  atomic.Int64 // the lower of configured and frozenAt
+	lowest atomic.Int64 // see Usage.Lowest
+
+	mu                   sync.Mutex
+	configured, frozenAt int64
+}
+
+// Bytes returns the limit, or 0 for none.
+func (d *DataLimit) Bytes() int64 { return d.bytes.Load() }
+
+// Configure sets the limit to a result of Limiter.DataLimit, and reports whether it has changed.
+func (d *DataLimit) Configure(limit int64) (changed bool) { return d.set(&d.configured, limit) }
+
+// Freeze lowers the limit to size. With 0, it lifts that again.
+func (d *DataLimit) Freeze(size int64) { d.set(&d.frozenAt, size) }
+
+func (d *DataLimit) set(part *int64, to int64) (changed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	*part = to
+	d.lowest.Store(Unlimited)
+	limit := min(d.configured, cmp.Or(d.frozenAt, Unlimited))
+	return d.bytes.Swap(limit) != limit
+}
+
+// Usage begins a snapshot of data of that size in the process of l.
+func (d *DataLimit) Usage(l *Limiter, used int64) Usage {
+	lowest := d.lowest.Load()
+	if used < lowest {
+		d.lowest.Store(used)
+	}
+	return Usage{
+		Machine: l.Size(), Enforced: l.enforced.Load(), Room: l.Room(),
+		MaxMemory: d.Bytes(), Used: used, Lowest: min(lowest, used),
+	}
+}
+
+// Means is how a server carries out steps. W says on whose thread and with which locks.
+type Means[W any] interface {
+	// Usage measures the server.
+	Usage(w W) Usage
+	// Free takes a step that frees memory. It aims at goal bytes of data, and takes a time that suits the caller.
+	// hurry says that the margin is running out.
+	Free(w W, step Step, c Caller, goal int64, hurry bool) Result
+	// Progress has the background go on with a step until the data is down to goal. The event fires when that has
+	// freed memory, or has found that it cannot.
+	Progress(w W, step Step, goal int64) event.Event
+	// Await blocks until e fires.
+	Await(w W, e event.Event)
+}
+
+// Verdict is the answer to a request for room.
+type Verdict struct {
+	Step    Step // Run, Wait or Refuse
+	Awaited Step
+	Until   event.Event // ends a Wait
+	Over    bool        // the data has not reached the goal
+	Full    bool        // a replay has found the server Full
+	Behind  bool        // a step has only run out of time, so the housekeeper should go on
+}
+
+// MakeRoom takes the steps that the policy chooses, until it has a verdict. That is always Run for a replay.
+func MakeRoom[W any, M Means[W]](m M, w W, caller Caller, need int64) Verdict {
+	a := Attempt{Caller: caller, Need: need}
+	u := m.Usage(w)
+	for {
+		step, awaited := u.Next(&a)
+		switch {
+		case step < Run:
+			a.Results[step] = m.Free(w, step, caller, u.aim(step, &a), u.overFloor() > u.Headroom())
+			if result := a.Results[step]; result == Working || step == Evict && (result != Done || u.DiskBatch > 0) {
+				u = m.Usage(w)
+			}
+			continue
+		case step != Wait:
+			over := a.Results[Evict] != Done && u.Used > u.Goal(&a)
+			full := caller.Replays() && u.Full()
+			return Verdict{Step: step, Over: over, Full: full, Behind: a.Results[Evict] == Working}
+		}
+		until := m.Progress(w, awaited, u.target(&a))
+		// What has happened before the event existed would wake nobody.
+		u = m.Usage(w)
+		switch again, same := u.Next(&a); {
+		case again != Wait || same != awaited:
+		case !caller.Replays():
+			return Verdict{Step: Wait, Awaited: awaited, Until: until, Over: true}
+		default:
+			m.Await(w, until)
+			a.Results, u = [Run]Result{}, m.Usage(w)
+		}
+	}
+}
+
+// target is the Goal, plus what the tier takes in the background. A replay has waited for the tier already.
+func (u *Usage) target(a *Attempt) int64 {
+	if a.Caller.Replays() {
+		return u.Goal(a)
+	}
+	return u.Goal(a) + u.Disk
+}
+
+// aim returns the size that a step should take the data down to. Evicting a cold key changes what the tier can take, so
+// Evict has to follow that itself.
+func (u *Usage) aim(step Step, a *Attempt) int64 {
+	if step == Compress {
+		return u.target(a) + u.floor() - u.MaxMemory
+	}
+	return u.Goal(a)
+}

@@ -1,0 +1,198 @@
+package server
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
+	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace"
+)
+
+// This file implements memory.Means: it measures the server, and carries out the steps that the policy chooses.
+
+// helper is the thread that takes steps. It holds the worker lock of tx, but no partition.
+type helper struct {
+	tx      *keyspace.Txn
+	sampler *keyspace.Evictor // picks the keys to evict; nil if the caller never evicts
+}
+
+// usage is Usage for any goroutine.
+func (v *evictor) usage() memory.Usage { return v.usageAt(v.s.host.Meter.Limited()) }
+
+// Usage implements memory.Means.
+func (v *evictor) Usage(h helper) memory.Usage { return v.usageAt(v.s.host.Meter.LimitedFor(h.tx)) }
+
+// usageAt needs used to be read before the reservation, so that a write does not count both as reserved and as stored.
+func (v *evictor) usageAt(used int64) memory.Usage {
+	u, policy := v.limit.Usage(v.s.limiter, used), v.s.ks.Policy()
+	u.Reserved, _ = v.reservations.current()
+	u.Cache, u.Volatile, u.Ignored = policy != eviction.NoEviction, policy.Volatile(), v.ignored()
+	u.Grown, u.Compressible = v.reclaimer.Grown(), v.compressor.Compressible(&u)
+	u.Crowded = v.s.ks.Compression.Expansion.Crowded()
+	if v.offloader != nil {
+		u.Disk, u.DiskBatch = v.tierCredit(), v.offloader.BatchSize()
+	}
+	return u
+}
+
+// tierCredit returns how many more bytes can be offloaded to the disk tier, or 0 without a tier. The offloader never
+// fills the last batch of disk space. Ordinary writes may exceed maxmemory by that much, but a reservation needs its
+// full amount, so one batch is subtracted while a reservation is pending.
+func (v *evictor) tierCredit() int64 {
+	switch {
+	case v.offloader == nil:
+		return 0
+	case v.reservations.pending():
+		return max(v.offloader.Available()-v.offloader.BatchSize(), 0)
+	}
+	return v.offloader.Available()
+}
+
+// Free implements memory.Means.
+func (v *evictor) Free(h helper, step memory.Step, c memory.Caller, goal int64, hurry bool) memory.Result {
+	switch {
+	case step == memory.Defragment:
+		v.reclaimer.Assist(h.tx, v.timeFor(c, true), c.Replays() && v.s.limiter.Exhausted())
+		return memory.Done
+	case step == memory.Compress:
+		return v.compressor.Shrink(h.tx, c, goal, v.timeFor(c, hurry))
+	case step == memory.Evict:
+		return v.evict(h, c, goal)
+	case c.Replays():
+		v.offloader.MakeRoom(h.tx)
+	default:
+		v.offloader.Wake()
+	}
+	return memory.Working
+}
+
+// Progress implements memory.Means.
+func (v *evictor) Progress(h helper, step memory.Step, goal int64) event.Event {
+	switch step {
+	case memory.Evict:
+		if h.sampler.Stall.Exists() {
+			return h.sampler.Stall
+		}
+		return event.After(0) // the caller evicts more once the other clients have had their turn
+	case memory.Compress:
+		return v.compressor.Search(goal)
+	}
+	defer v.offloader.Wake()
+	return v.offloader.Progress()
+}
+
+// Await implements memory.Means.
+func (v *evictor) Await(h helper, e event.Event) {
+	h.tx.Usage.Publish()
+	h.tx.Locks.WithoutWorkerLock(e.Await)
+	v.s.limiter.Poll()
+}
+
+// toleratedGaps adds the scratch heaps of commands, which the keyspace counts as fragmentation.
+func (v *evictor) toleratedGaps() int64 {
+	u := v.usage()
+	return u.ToleratedGaps() + v.s.engine.Memory.Held()
+}
+
+// The times that one step may take.
+const (
+	// sliceTime is how long the housekeeper holds its worker lock at a time. In between, a command that needs all
+	// partitions can run.
+	sliceTime = 500 * time.Microsecond
+	// hurryTime slows down a writer that is faster than what makes room for it.
+	hurryTime = 10 * time.Millisecond
+	// loadTime is long, because nobody waits for a single step of a load.
+	loadTime = 100 * time.Millisecond
+)
+
+// timeFor returns how long a step may take. For a command, that is up to 500 microseconds as
+// maxmemory-eviction-tenacity goes to 10, then 15 % more with each step, and no end at 100.
+func (v *evictor) timeFor(c memory.Caller, hurry bool) time.Duration {
+	switch t := v.s.opt.Config.Int(config.MaxMemoryEvictionTenacity); {
+	case c >= memory.Loader:
+		return loadTime
+	case hurry:
+		return hurryTime
+	case c > memory.Writer:
+		return sliceTime
+	case t <= 10:
+		return time.Duration(t) * 50 * time.Microsecond
+	case t < 100:
+		return time.Duration(500_000 * math.Pow(1.15, float64(t-10)))
+	}
+	return math.MaxInt64
+}
+
+// evict takes the step memory.Evict.
+func (v *evictor) evict(h helper, c memory.Caller, goal int64) memory.Result {
+	if v.s.engine.State.Any(state.Importing) {
+		return memory.Spent
+	}
+	result := v.evictKeys(h, goal, v.timeFor(c, false))
+	if result == memory.Spent && c == memory.Reserver {
+		// The memory may belong to a running write that has yet to store its key, so wait and retry. The reservation
+		// keeps further large writes from starting.
+		if !h.sampler.AwaitCommands(h.tx) {
+			return memory.Stalled
+		}
+		result = v.evictKeys(h, goal, sliceTime)
+	}
+	if result != memory.Spent {
+		return result
+	}
+	if v.s.ks.PendingFrees() > 0 {
+		return memory.Done
+	}
+	v.s.ks.Compression.Expansion.NoteNoVictim()
+	return memory.Spent
+}
+
+// keysPerClockRead is how many keys are evicted between two reads of the clock.
+const keysPerClockRead = 16
+
+// evictKeys evicts for up to about maxTime, until what the tier cannot take of the data is down to goal.
+func (v *evictor) evictKeys(h helper, goal int64, maxTime time.Duration) memory.Result {
+	// Most calls evict a key or two, and reading the clock would add a few percent. So unless the latency monitor
+	// wants the whole time, the first keysPerClockRead keys are not timed.
+	var began clock.Mono
+	if v.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
+		began = clock.Real.Mono()
+		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
+	}
+	// Other workers may be evicting too. A reservation that ends meanwhile must not count as stored too.
+	reserved, except := v.reservations.current()
+	excess := func() int64 {
+		used := v.s.host.Meter.LimitedFor(h.tx) - v.tierCredit()
+		still, _ := v.reservations.current()
+		return used - goal - max(reserved-still, 0)
+	}
+	h.sampler.SparedBytes = v.offloader.SparedBytes()
+	for n, over := 1, excess(); over > 0; n++ {
+		credit := v.tierCredit()
+		freed := h.sampler.Evict(h.tx, except)
+		switch {
+		case freed == 0 && excess() <= 0:
+			return memory.Done
+		case freed == 0 && h.sampler.Stall.Exists():
+			return memory.Stalled
+		case freed == 0:
+			return memory.Spent
+		}
+		over -= freed + max(v.tierCredit()-credit, 0) // evicting a cold key frees its place on the disk
+		if n%keysPerClockRead == 0 {
+			over = excess()
+			now := clock.Real.Mono()
+			began = cmp.Or(began, now)
+			if over > 0 && now.Sub(began) >= maxTime {
+				return memory.Working
+			}
+		}
+	}
+	return memory.Done
+}
