@@ -71,7 +71,7 @@ func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Ex
 	if _, err := s.beginStream(t, false); err != nil {
 		return nil, err
 	}
-	commands := snapshot.Commands{Keyspace: s.Keyspace}
+	commands := snapshot.Commands{}
 	snap := t.HashSlots().StartSnapshot(*slots, commands, commands)
 	s.jobs.attach(snap)
 	return &Export{saver: s, img: image{snap: snap}, ctx: s.jobs.context()}, nil

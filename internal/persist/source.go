@@ -61,7 +61,7 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
 		img.options.Definitions = s.Modules.Commands()
-		commands := snapshot.Commands{Keyspace: s.Keyspace}
+		commands := snapshot.Commands{}
 		img.snap = t.Global().StartSnapshot(commands, commands)
 	} else {
 		img.options.Definitions = s.Modules.Records()

@@ -80,7 +80,7 @@ func (v *vault) use() {
 		var c *keyspace.Snapshot
 		v.all(func() {
 			if commands {
-				c = v.tx.Global().StartSnapshot(snapshot.Commands{Keyspace: v.ks}, snapshot.Commands{Keyspace: v.ks})
+				c = v.tx.Global().StartSnapshot(snapshot.Commands{}, snapshot.Commands{})
 			} else {
 				c = v.tx.Global().StartSnapshot(snapshot.NewEncoders(o))
 			}

@@ -58,6 +58,9 @@ func (t *Table) Timed() int { return t.sum.timed }
 // Unused reports whether the table owns no block.
 func (t *Table) Unused(h *offheap.Heap) bool { return t.Len() == 0 && t.whole.TableBytes(h) == 0 }
 
+// HeaderBytes is the memory that the subtables of a divided table take while they are empty.
+func (t *Table) HeaderBytes() int { return len(t.parts) * int(unsafe.Sizeof(t.whole)) }
+
 // Insert adds record r to subtable d.
 func (t *Table) Insert(d *dict.Dict, h *offheap.Heap, hash uint64, r offheap.Ref) {
 	t.sum.add(d, -1)

@@ -13,12 +13,10 @@ import (
 
 // Commands is a keyspace.Saver that encodes keys as the commands that recreate them, for an append-only file without an
 // RDB base. It is safe for concurrent use.
-type Commands struct{ Keyspace *keyspace.Keyspace }
+type Commands struct{}
 
 // Select implements keyspace.Saver.
-func (c Commands) Select(dst []byte, slot int) []byte {
-	return feed.AppendSelect(dst, c.Keyspace.Number(slot))
-}
+func (Commands) Select(dst []byte, db int) []byte { return feed.AppendSelect(dst, db) }
 
 // Record implements keyspace.Saver.
 func (Commands) Record(dst []byte, o value.Object) []byte {

@@ -35,16 +35,15 @@ type Options struct {
 // Encoder is a keyspace.Saver that encodes records in RDB format. It is safe for concurrent use only if it does not
 // compress.
 type Encoder struct {
-	pack     *rdb.Compressor
-	spare    []byte // output buffer that Finish reuses
-	access   eviction.Clock
-	keyspace *keyspace.Keyspace
+	pack   *rdb.Compressor
+	spare  []byte // output buffer that Finish reuses
+	access eviction.Clock
 }
 
 // NewEncoders returns one encoder for the goroutine that walks a snapshot, and one for write commands that must save a
 // key before changing it. The second doesn't compress, because a client is waiting.
 func NewEncoders(o Options) (walker, writers *Encoder) {
-	walker = &Encoder{access: o.Access, keyspace: o.Keyspace}
+	walker = &Encoder{access: o.Access}
 	w := *walker
 	writers = &w
 	if o.Compress {
@@ -55,9 +54,7 @@ func NewEncoders(o Options) (walker, writers *Encoder) {
 }
 
 // Select implements keyspace.Saver.
-func (e *Encoder) Select(dst []byte, slot int) []byte {
-	return rdb.AppendSelectDB(dst, e.keyspace.Number(slot))
-}
+func (e *Encoder) Select(dst []byte, db int) []byte { return rdb.AppendSelectDB(dst, db) }
 
 // Record implements keyspace.Saver.
 func (e *Encoder) Record(dst []byte, o value.Object) []byte {
@@ -171,7 +168,7 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 	}
 	for db := range c.Databases() {
 		if n, expires := c.Len(db); n > 0 {
-			buf = rdb.AppendResizeDB(rdb.AppendSelectDB(buf, o.Keyspace.Number(db)), uint64(n), uint64(expires))
+			buf = rdb.AppendResizeDB(rdb.AppendSelectDB(buf, db), uint64(n), uint64(expires))
 		}
 	}
 	saved := int64(0)

@@ -31,7 +31,7 @@ func (r *recorder) Record(dst []byte, o value.Object) []byte {
 
 // save makes a snapshot, calls meanwhile before it walks, and returns what the walker has saved.
 func (f *fixture) save(meanwhile func(*keyspace.Snapshot)) map[string]int {
-	walker := &recorder{Commands: snapshot.Commands{Keyspace: f.ks}, saved: map[string]int{}}
+	walker := &recorder{saved: map[string]int{}}
 	var snapshot *keyspace.Snapshot
 	f.locked(func() { snapshot = f.Global().StartSnapshot(walker, walker.Commands) })
 	f.locked(func() { meanwhile(snapshot) })

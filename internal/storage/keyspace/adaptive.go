@@ -92,11 +92,7 @@ func (ks *Keyspace) PolicyBytes() int64 { return ks.policyUsed.Load() }
 // locked.
 func (ks *Keyspace) restartAdaptive() {
 	for _, part := range ks.partitions {
-		for i := 0; ; i++ {
-			tb := ks.tableAt(part, i)
-			if tb == nil {
-				break
-			}
+		for _, tb := range ks.tablesFrom(part, 0) {
 			tb.dropAdaptive()
 			if ks.Policy().Adaptive() && tb.d.Len() > 0 {
 				ks.adaptiveOf(part, tb).converting = true

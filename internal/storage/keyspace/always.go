@@ -10,7 +10,7 @@ import (
 
 // touchedKey is a key that a Txn has to come back to.
 type touchedKey struct {
-	slot int
+	db   int
 	name string
 }
 
@@ -19,14 +19,14 @@ func (t *Txn) noteTouched(k Key) { t.touched = append(t.touched, touchedKey{t.db
 // applyAlways compresses and offloads the touched values, just before t unlocks them. A value that the tier cannot take
 // stays in memory.
 func (t *Txn) applyAlways() {
-	defer t.selectSlot(t.db)
+	defer t.Select(t.db)
 	var x Transfer
 	seen := map[touchedKey]bool{}
 	for _, touched := range t.touched {
 		if seen[touched] {
 			continue
 		}
-		seen[touched], t.db = true, touched.slot
+		seen[touched], t.db = true, touched.db
 		k := KeyOf([]byte(touched.name))
 		if t.ks.Compression.Always {
 			t.compressNow(k)

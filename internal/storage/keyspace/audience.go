@@ -13,8 +13,8 @@ func (t *Txn) Audience(key []byte, o value.Object) codec.Audience {
 		return 0
 	}
 	db := t.DB()
-	if t.db == stagedSlot {
-		db = t.staged[0].stagedDB
+	if t.db == stagedDB {
+		db = t.staged.db
 	}
 	return c.Audiences.Of(db, key, o.TypeName())
 }
@@ -27,10 +27,10 @@ func (s *Sweep) Audience(t *Txn, table int, o value.Object) codec.Audience {
 		return 0
 	case table == NewestTable:
 		return t.Audience(t.newest.key.B, o)
-	case s.at.tb.staged:
-		return c.Audiences.Of(s.at.tb.stagedDB, o.Rec.Key(), o.TypeName())
+	case s.at.tb.column != nil:
+		return c.Audiences.Of(s.at.tb.column.db, o.Rec.Key(), o.TypeName())
 	}
-	return c.Audiences.Of(t.ks.Number(table), o.Rec.Key(), o.TypeName())
+	return c.Audiences.Of(table, o.Rec.Key(), o.TypeName())
 }
 
 // noteAudience tells the code that changes the nodes of o, which knows no key, with which dictionary to compress them.

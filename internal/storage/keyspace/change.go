@@ -85,7 +85,7 @@ func (t *Txn) Watch(w *Watcher, k Key) {
 
 // State implements watch.Txn.
 func (t *Txn) State(db int, k Key) watch.State {
-	defer t.selectSlot(t.db)
+	defer t.Select(t.db)
 	t.Select(db)
 	part, tb := t.locate(k)
 	return part.state(tb, k, t.now)

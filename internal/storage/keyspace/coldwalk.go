@@ -226,7 +226,7 @@ func (db Database) EstimateCold(size func(o value.Object) int) (bytes int64) {
 	const keysPerPartition = 512
 	var refs []offheap.Ref
 	for _, part := range db.t.ks.partitions {
-		d := &part.tables[db.t.db].d
+		d := &part.selected(db.t).d
 		refs = refs[:0]
 		for pos, more := uint64(0), true; more; more = pos != 0 && len(refs) < keysPerPartition {
 			refs, pos = d.Scan(part.heap, pos, refs) // the order of the hashes is as good as a random one

@@ -50,7 +50,6 @@ type largeValue struct {
 // holds its worker lock and has no partition locked.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	if len(c.partitions) == 0 {
-		t.settleSlots()
 	}
 	t.Locks.LockPartition(c.nextPartition(t.ks).index)
 	defer t.Unlock()
@@ -102,7 +101,8 @@ func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 			c.resumeValue(t.ks, s)
 			continue
 		}
-		tb := t.ks.tableAt(s.part, s.table)
+		var tb *table
+		s.table, tb = t.ks.nextTable(s.part, s.table)
 		if tb == nil {
 			s.part.heap.ReleaseKept() // up to 64 KB in each partition, which a small dataset notices
 			c.partitions = slices.Delete(c.partitions, c.turn, c.turn+1)

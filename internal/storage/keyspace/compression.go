@@ -96,7 +96,8 @@ func (s *Sweep) Again() { s.again = true }
 func (s *Sweep) advance(t *Txn, part *partition, p *sweepPosition, visit func(int, value.Object) bool) (ended bool) {
 	s.at.part, s.Visited = part, 0
 	for more := true; more && s.Visited < sweepRecords; {
-		tb := t.ks.tableAt(part, p.table)
+		var tb *table
+		p.table, tb = t.ks.nextTable(part, p.table)
 		if tb == nil {
 			*p = sweepPosition{}
 			return true

@@ -50,7 +50,7 @@ func (part *partition) each(tb *table, want func(int) bool, visit func(value.Obj
 // key that exists for a whole round is visited at least once in that round.
 type Cursor struct {
 	position
-	db int
+	dbs []int // the databases that the round has yet to finish; nil between rounds
 }
 
 // emptyTables is the most empty tables that one call of Next skips.
@@ -61,22 +61,26 @@ const emptyTables = 64
 // and are not deleted yet are visited too. The owner of t holds its worker lock and has no
 // partition locked.
 func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
-	t.settleSlots()
 	ks := t.ks
+	if c.dbs == nil {
+		c.dbs = ks.InUse()
+	}
 	for range emptyTables {
-		if c.db >= ks.dbs {
-			c.db = 0
+		if len(c.dbs) == 0 {
+			c.dbs = nil
 			return true
 		}
 		if t.Locks.LockPartitionUnlessStalled(c.partition).Exists() {
 			return false // the next call retries this partition
 		}
 		part := ks.partitions[c.partition]
-		hasKeys := part.tables[c.db].d.Len() > 0
-		c.scan(part, part.tables[c.db], nil, buckets, func(o value.Object) { visit(ks.Number(c.db), o) })
+		db := c.dbs[0]
+		tb := part.tableOf(db)
+		hasKeys := tb.d.Len() > 0
+		c.scan(part, tb, nil, buckets, func(o value.Object) { visit(db, o) })
 		t.Unlock()
 		if c.partition == len(ks.partitions) {
-			c.db, c.partition = c.db+1, 0
+			c.dbs, c.partition = c.dbs[1:], 0
 		}
 		if hasKeys {
 			return false

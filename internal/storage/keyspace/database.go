@@ -34,7 +34,7 @@ func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 // change anything.
 func (db Database) Each(visit func(o value.Object)) {
 	for _, part := range db.t.ks.partitions {
-		part.each(part.tables[db.t.db], part.subtablesOf(db.t.ks, db.t.ks.hidden, false), visit)
+		part.each(part.selected(db.t), part.subtablesOf(db.t.ks, db.t.ks.hidden, false), visit)
 	}
 }
 
@@ -42,7 +42,7 @@ func (db Database) Each(visit func(o value.Object)) {
 // yet included.
 func (db Database) Len() (n int) {
 	for _, part := range db.t.ks.partitions {
-		n += part.tables[db.t.db].d.Len()
+		n += part.selected(db.t).d.Len()
 	}
 	if hidden := db.t.ks.hidden; hidden != nil {
 		for slot := range hidden.All() {
@@ -74,7 +74,7 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 	skip := int(r.Uint64n(uint64(n)))
 	for _, part := range db.t.ks.partitions {
-		all, visible := &part.tables[db.t.db].d, part.subtablesOf(db.t.ks, db.t.ks.hidden, false)
+		all, visible := &part.selected(db.t).d, part.subtablesOf(db.t.ks, db.t.ks.hidden, false)
 		skip -= all.Count(false, visible)
 		if skip >= 0 {
 			continue
@@ -93,7 +93,7 @@ func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 // TableStats adds up the statistics of the database's hash tables.
 func (db Database) TableStats() (s dict.Stats) {
 	for _, part := range db.t.ks.partitions {
-		part.tables[db.t.db].d.AddStats(part.heap, &s)
+		part.selected(db.t).d.AddStats(part.heap, &s)
 	}
 	return s
 }

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"unsafe"
+
+	"sigrun/internal/base/rng"
 
 	"sigrun/internal/base/clock"
 )
@@ -92,7 +95,7 @@ func TestManyDatabases(t *testing.T) {
 	tx.Unlock()
 }
 
-// TestFarWatch watches keys of databases whose slot is not their number.
+// TestFarWatch watches keys of far databases.
 func TestFarWatch(t *testing.T) {
 	_, tx := newBillions(t)
 	k := KeyOf([]byte("k"))
@@ -166,4 +169,75 @@ func TestNewDatabases(t *testing.T) {
 		t.Errorf("%d keys, not %d", keys, len(want))
 	}
 	tx.Global().Flush(-1, false)
+}
+
+// TestFarDatabasesCostOnlyTheirKeys moves keys through far databases in every way.
+func TestFarDatabasesCostOnlyTheirKeys(t *testing.T) {
+	ks, tx := newBillions(t)
+	random, model := rng.New(1), map[int]map[string]bool{}
+	anyDB := func() int { return preallocatedDBs - 2 + int(random.Uint64n(6)) }
+	for db := range preallocatedDBs + 4 {
+		model[db] = map[string]bool{}
+	}
+	for range 3000 {
+		tx.LockAll()
+		for range 1 + random.Uint64n(4) {
+			a, b, name := anyDB(), anyDB(), fmt.Sprint(random.Uint64n(3))
+			k := KeyOf([]byte(name))
+			tx.Select(a)
+			switch n := random.Uint64n(12); {
+			case n < 4:
+				tx.Strings().Set(k, k.B, tx.now+1e6)
+				model[a][name] = true
+			case n < 8:
+				tx.Delete(k)
+				delete(model[a], name)
+			case n == 8:
+				tx.Global().Swap(a, b)
+				model[a], model[b] = model[b], model[a]
+			case n == 9:
+				tx.Global().Flush(a, false)
+				clear(model[a])
+			case model[a][name] && a != b:
+				if err := tx.Move(k, b); err != nil {
+					t.Fatal(err)
+				}
+				delete(model[a], name)
+				model[b][name] = true
+			}
+		}
+		tx.Unlock()
+		checkFarDatabases(t, tx, model)
+	}
+	tx.LockAll()
+	defer tx.Unlock()
+	tx.Global().Flush(-1, false)
+	if n := ks.tableBytes.Load(); n != 0 || len(ks.InUse()) != preallocatedDBs {
+		t.Errorf("without keys, tables take %d bytes, and %v are in use", n, ks.InUse())
+	}
+}
+
+func checkFarDatabases(t *testing.T, tx *Txn, model map[int]map[string]bool) {
+	t.Helper()
+	tx.LockAll()
+	defer tx.Unlock()
+	if err := tx.Global().Check(); err != nil {
+		t.Fatal(err)
+	}
+	tables := map[emptiedTable]bool{}
+	for db, names := range model {
+		tx.Select(db)
+		if tx.Database().Len() != len(names) {
+			t.Fatalf("database %d has %d keys, want %v", db, tx.Database().Len(), names)
+		}
+		for name := range names {
+			if db >= preallocatedDBs {
+				tables[emptiedTable{tx.ks.partitionOf(KeyOf([]byte(name)).Hash), db}] = true
+			}
+		}
+	}
+	want := int64(len(tables)) * (int64(unsafe.Sizeof(table{})) + tableOverhead)
+	if got := tx.ks.tableBytes.Load(); got != want {
+		t.Fatalf("the %d tables with keys count as %d bytes, want %d", len(tables), got, want)
+	}
 }

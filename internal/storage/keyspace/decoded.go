@@ -118,8 +118,8 @@ func (t *Txn) endDecoded() {
 }
 
 func (t *Txn) compressValue(v plainValue) {
-	defer t.selectSlot(t.db)
-	t.db = v.key.slot
+	defer t.Select(t.db)
+	t.db = v.key.db
 	k := KeyOf([]byte(v.key.name))
 	var l location
 	if !t.findPlain(k, &l) {

@@ -60,7 +60,7 @@ type Hashes map[uint64]bool
 // no key can be evicted or a slow command is in the way (see Stall). It spares the keys in except, which may be nil.
 // The caller holds its worker lock and has no partition locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
-	defer t.selectSlot(t.db)
+	defer t.Select(t.db)
 	tries, used := maxTries, t.ks.Used()
 	if used == e.failedAt {
 		tries = 1 // a server that refuses writes calls Evict for its reads too
@@ -85,7 +85,7 @@ func (e *Evictor) hasResidentVolatileKeys(t *Txn) bool {
 	for _, db := range t.ks.populated[volatileKeys].dbs.Load() {
 		for i := range db.partitionsFrom(0) {
 			if part := t.ks.partitions[i]; e.lock(t, part) {
-				keys += part.tables[db.slot].d.Expires()
+				keys += part.tableOf(db.number).d.Expires()
 				t.Unlock()
 			}
 		}
@@ -192,7 +192,10 @@ func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 	dbs := t.ks.populated[scopeOf(p)].dbs.Load()
 	hash, fewest := e.nextHash, 0
 	e.nextHash = e.random.Uint64()
-	for range dbs {
+	for i := range dbs {
+		if i >= preallocatedDBs && fewest > 0 { // the next sample goes on from here
+			break
+		}
 		e.nextDB = (e.nextDB + 1) % len(dbs)
 		got := e.sampleDatabase(t, p, dbs[e.nextDB], hash)
 		switch {
@@ -212,12 +215,12 @@ func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 // It returns the number of keys.
 func (e *Evictor) sampleDatabase(t *Txn, p eviction.Policy, db *populatedDB, hash uint64) int {
 	ks := t.ks
-	t.db = db.slot
+	t.db = db.number
 	first := ks.PartitionOf(hash)
 	if ks.slotted {
 		first = e.sizes.pick(t, e.random)
 	} else {
-		ks.Prefetcher().Bucket(db.slot, e.nextHash)
+		ks.Prefetcher().Bucket(db.number, e.nextHash)
 	}
 	for i := range db.partitionsFrom(first) {
 		if got := e.samplePartition(t, p, ks.partitions[i], hash<<ks.partitionBits); got > 0 || e.Stall.Exists() {

@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"slices"
+
 	"math"
 
 	"sigrun/internal/base/clock"
@@ -97,6 +99,7 @@ type Sweeper struct {
 	key           []byte
 	parts         parts
 	volatile      bool
+	dbs           []int // the databases that had keys with an expiry when Sweep was called
 }
 
 // Volatile reports whether the last Sweep met any key, or part of a value, with an expiry. If not,
@@ -107,7 +110,6 @@ func (s *Sweeper) Volatile() bool { return s.volatile }
 // locks one partition at a time, and calls more after every segment: a few hundred keys at most, or
 // sweepParts parts. The owner of t holds its worker lock.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
-	t.settleSlots()
 	if t.ks.keepExpired.Load() {
 		return true
 	}
@@ -115,7 +117,11 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.mode |= NoTouch // expiring a field does not count as an access to its key
 	defer func() { t.db, t.mode = here, mode }()
 	s.volatile = false
-	for n := t.ks.dbs * len(t.ks.partitions); n > 0; {
+	s.dbs = t.ks.populated[expiringKeys].sorted(s.dbs)
+	if _, found := slices.BinarySearch(s.dbs, s.db); !found && len(s.dbs) > 0 {
+		s.nextDatabase()
+	}
+	for n := len(s.dbs) * len(t.ks.partitions); n > 0; {
 		next := min(t.ks.populated[expiringKeys].next(s.db, s.partition), len(t.ks.partitions))
 		if skipped := next - s.partition; skipped > 0 {
 			n -= skipped
@@ -149,9 +155,13 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 func (s *Sweeper) advance(ks *Keyspace, n int) {
 	s.partition, s.pos = s.partition+n, 0
 	if s.partition == len(ks.partitions) {
-		s.partition = 0
-		s.db = (s.db + 1) % ks.dbs
+		s.nextDatabase()
 	}
+}
+
+func (s *Sweeper) nextDatabase() {
+	i, _ := slices.BinarySearch(s.dbs, s.db+1)
+	s.db, s.partition, s.pos = s.dbs[i%len(s.dbs)], 0, 0
 }
 
 // segment deletes what expired in the next segment, or some of it, and reports
@@ -164,7 +174,7 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	}
 	defer t.Unlock()
 	t.forgetIfEmpty(part, expiringKeys)
-	d := &part.tables[s.db].d
+	d := &part.tableOf(s.db).d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
 	due := func(rec dict.Rec) clock.UnixMilli {
 		o := value.Object{Heap: part.heap, Rec: rec}

@@ -22,7 +22,7 @@ type sampling struct {
 
 type sampledKey struct {
 	hash uint64
-	slot int
+	db   int
 }
 
 // sampledValue implements forecast.Value.
@@ -44,7 +44,7 @@ func (t *Txn) sampleRead(k Key, touch bool) {
 // sampleChange notes that a key in the sample is being changed, or deleted if gone is set.
 func (t *Txn) sampleChange(k Key, gone bool) {
 	switch {
-	case t.expiresOrIsEvicted || t.db == stagedSlot:
+	case t.expiresOrIsEvicted || t.db == stagedDB:
 	case gone:
 		t.ks.Forecast.Delete(forecast.IDOf(k.Hash, t.db))
 	case len(t.sampling.written) < maxWritten:
@@ -70,9 +70,9 @@ func (t *Txn) sampleWrites() {
 func (t *Txn) sampledAccess(k sampledKey) *forecast.Access {
 	s, part := &t.sampling, t.ks.partitionOf(k.hash)
 	t.Locks.AssertHolder(part.index)
-	defer t.selectSlot(t.db)
-	t.db = k.slot
-	s.access = forecast.Access{ID: forecast.IDOf(k.hash, k.slot), Now: t.now, Clock: &t.access}
+	defer t.Select(t.db)
+	t.db = k.db
+	s.access = forecast.Access{ID: forecast.IDOf(k.hash, k.db), Now: t.now, Clock: &t.access}
 	var room [4]offheap.Ref
 	for _, r := range part.selected(t).d.For(k.hash).Candidates(part.heap, k.hash, room[:0]) {
 		o := part.object(r)

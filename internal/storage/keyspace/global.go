@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/watch"
@@ -25,25 +26,28 @@ func (g Global) Flush(db int, async bool) (removed int) {
 	if f := g.t.ks.indexer; f != nil {
 		f.Flushed(g, db)
 	}
-	for i := range g.t.ks.dbs {
-		if db >= 0 && g.t.ks.Number(i) != db {
-			continue
-		}
-		g.changedAll(i, i)
-		g.t.ks.Forecast.Flush(i)
-		for _, part := range g.t.ks.partitions {
-			tb := part.tables[i]
-			n := tb.d.Len()
-			if n == 0 {
+	g.t.dropEmptied()
+	ks, dbs := g.t.ks, []int{db}
+	if db < 0 {
+		dbs = ks.InUse()
+		ks.Forecast.FlushAll()
+	} else {
+		ks.Forecast.Flush(db)
+	}
+	for _, db := range slices.Backward(dbs) { // the lists of far databases shrink cheaply from their ends
+		g.changedAll(db, db)
+		for _, part := range ks.partitions {
+			tb := part.tableOf(db)
+			if tb.d.Len() == 0 {
 				continue
 			}
-			removed += n
-			part.tables[i] = g.t.ks.newTable() // a snapshot or a ReadView may still use the old table
+			removed += tb.d.Len()
+			ks.place(part, db, part.none) // a snapshot or a ReadView may still use the old table
 			if async {
-				g.t.ks.trash.add(discarded{part: part, tb: tb})
+				ks.trash.add(discarded{part: part, tb: tb})
 				continue
 			}
-			g.t.ks.drain(part, tb, 0, math.MaxInt)
+			ks.drain(part, tb, 0, math.MaxInt)
 			part.heap.Trim()
 		}
 	}
@@ -63,34 +67,32 @@ func (g Global) Swap(a, b int) {
 		g.t.FlushJournal() // before the swap invalidates the journal's database numbers
 		f.Swapped(g, a, b)
 	}
-	a, b = g.t.ks.slot(a), g.t.ks.slot(b)
-	g.t.ks.settle()
+	g.t.dropEmptied() // while the tables are where it looks for them
 	g.changedAll(a, b)
 	g.t.ks.Forecast.Flush(a) // the Forecast learns the keys again when they are used
 	g.t.ks.Forecast.Flush(b)
 	for _, part := range g.t.ks.partitions {
-		part.tables[a], part.tables[b] = part.tables[b], part.tables[a]
-		g.t.ks.noteMoved(part, a)
-		g.t.ks.noteMoved(part, b)
+		inA, inB := part.tableOf(a), part.tableOf(b)
+		g.t.ks.place(part, a, inB)
+		g.t.ks.place(part, b, inA)
 	}
 	g.t.result.Changes++
 }
 
-// changedAll notes that the databases in slots a and b are about to be swapped, or emptied if a equals b.
+// changedAll notes that databases a and b are about to be swapped, or emptied if a equals b.
 // Their watched keys may have changed, and their awaited keys become ready.
 func (g Global) changedAll(a, b int) {
-	first, second := g.t.ks.Number(a), g.t.ks.Number(b)
-	g.t.ks.slots.generation(first).Add(1)
-	g.t.ks.slots.generation(second).Add(1)
-	affected := func(db int) bool { return db == first || db == second }
+	g.t.ks.generationOf(a).Add(1)
+	g.t.ks.generationOf(b).Add(1)
+	affected := func(db int) bool { return db == a || db == b }
 	g.t.waits.Replaced(affected)
 	for _, part := range g.t.ks.partitions {
 		part.watched.Replaced(affected, func(db int, k Key) (before, after watch.State) {
-			inA, inB := part.state(part.tables[a], k, g.t.now), part.state(part.tables[b], k, g.t.now)
+			inA, inB := part.state(part.tableOf(a), k, g.t.now), part.state(part.tableOf(b), k, g.t.now)
 			switch {
 			case a == b:
 				return inA, watch.Absent
-			case db == first:
+			case db == a:
 				return inA, inB
 			}
 			return inB, inA
@@ -101,7 +103,10 @@ func (g Global) changedAll(a, b int) {
 // Check verifies the tables of all partitions.
 func (g Global) Check() error {
 	for i, part := range g.t.ks.partitions {
-		for db, tb := range part.tables {
+		if !part.none.d.Unused(part.heap) {
+			return fmt.Errorf("partition %d: the table that stands in for missing ones has been used", i)
+		}
+		for db, tb := range part.visibleFrom(0) {
 			err := tb.d.Check(part.heap)
 			if err == nil {
 				err = cmp.Or(part.checkCounts(tb), g.t.ks.checkPopulated(part, db))
@@ -110,7 +115,7 @@ func (g Global) Check() error {
 				err = tb.adaptive.check()
 			}
 			if err != nil {
-				return fmt.Errorf("partition %d, database %d: %w", i, g.t.ks.Number(db), err)
+				return fmt.Errorf("partition %d, database %d: %w", i, db, err)
 			}
 		}
 	}

@@ -85,7 +85,7 @@ func (hs HashSlots) Len(slot int) int {
 // Total returns the number of keys in a hash slot, summed over all databases. The Txn has locked all partitions.
 func (hs HashSlots) Total(slot int) (n int) {
 	part := hs.t.ks.partitionOf(uint64(slot))
-	for _, tb := range part.tables {
+	for _, tb := range part.visibleFrom(0) {
 		n += tb.d.For(uint64(slot)).Len()
 	}
 	return n
@@ -152,11 +152,15 @@ func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
 	defer func(db int, mode Mode) { t.db, t.mode = db, mode }(t.db, t.mode)
 	t.mode |= Import
 	hs := t.HashSlots()
-	for t.db = 0; hs.Len(slot) == 0; {
-		t.db++
-		if t.db == int(t.ks.slots.count.Load()) {
-			return 0, nil
+	t.db = -1
+	for db, tb := range t.ks.partitionOf(uint64(slot)).visibleFrom(0) {
+		if tb.d.For(uint64(slot)).Len() > 0 {
+			t.db = db
+			break
 		}
+	}
+	if t.db < 0 {
+		return 0, nil
 	}
 	e.keys.reset()
 	for len(e.keys.views) == 0 {

@@ -51,7 +51,7 @@ func (c Changes) Now() clock.UnixMilli { return c.t.now }
 func (c Changes) Keys(yield func(db int, k Key) bool) {
 	names := c.t.journal.names
 	for _, e := range c.t.journal.entries {
-		if !yield(c.t.ks.Number(e.slot), Key{B: names[:e.size], Hash: e.hash}) {
+		if !yield(e.db, Key{B: names[:e.size], Hash: e.hash}) {
 			return
 		}
 		names = names[e.size:]
@@ -60,7 +60,7 @@ func (c Changes) Keys(yield func(db int, k Key) bool) {
 
 // LookupRaw returns the current value of a changed key in database db, without side effects; see Txn.LookupRaw.
 func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
-	defer c.t.selectSlot(c.t.db)
+	defer c.t.Select(c.t.db)
 	c.t.Select(db)
 	return c.t.LookupRaw(k)
 }
@@ -81,51 +81,51 @@ type journal struct {
 type journalEntry struct {
 	hash uint64
 	size int // length of the key name in bytes
-	slot int
+	db   int
 }
 
 type journalKey struct {
-	slot int
+	db   int
 	name string
 }
 
 // endsWith reports whether k is the key of the last entry.
-func (j *journal) endsWith(slot int, k Key) bool {
+func (j *journal) endsWith(db int, k Key) bool {
 	if len(j.entries) == 0 {
 		return false
 	}
 	last := j.entries[len(j.entries)-1]
-	return last.slot == slot && string(j.names[len(j.names)-last.size:]) == string(k.B)
+	return last.db == db && string(j.names[len(j.names)-last.size:]) == string(k.B)
 }
 
 func (j *journal) note(t *Txn, k Key) {
 	if j.endsWith(t.db, k) {
 		return
 	}
-	if t.db != stagedSlot && t.ks.indexer.Covers(t.DB(), k.B) {
+	if t.db != stagedDB && t.ks.indexer.Covers(t.DB(), k.B) {
 		j.names = append(j.names, k.B...)
 		j.entries = append(j.entries, journalEntry{k.Hash, len(k.B), t.db})
 	}
 }
 
 // has reports whether k is the key of any entry.
-func (j *journal) has(slot int, k Key) bool {
+func (j *journal) has(db int, k Key) bool {
 	if j.set == nil && len(j.entries) > 0 {
 		j.set = map[journalKey]struct{}{}
 	}
 	for _, e := range j.entries[j.setEntries:] {
-		j.set[journalKey{e.slot, string(j.names[j.setNames:][:e.size])}] = struct{}{}
+		j.set[journalKey{e.db, string(j.names[j.setNames:][:e.size])}] = struct{}{}
 		j.setEntries++
 		j.setNames += e.size
 	}
-	_, found := j.set[journalKey{slot, string(k.B)}]
+	_, found := j.set[journalKey{db, string(k.B)}]
 	return found
 }
 
 // offer shows the value of k to the Indexer, unless t has changed it already. A cold value is in no index.
 func (j *journal) offer(t *Txn, k Key, l *location) {
 	f := t.ks.indexer
-	if t.db != stagedSlot && !l.object().Cold() && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {
+	if t.db != stagedDB && !l.object().Cold() && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {
 		f.Preserve(t.DB(), k.B, l.object())
 	}
 }

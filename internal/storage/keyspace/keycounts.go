@@ -17,12 +17,12 @@ type KeyCounts struct {
 	mu         sync.Mutex
 	partitions []partitionCounts
 	next       int   // the partition whose times to live are sampled next
-	slots      []int // slots of the databases that may have keys, in ascending order
+	dbs        []int // the databases that may have keys, in ascending order
 }
 
 // partitionCounts is what a partition had when it was last counted.
 type partitionCounts struct {
-	dbs     []DBCounts // the databases that have keys, by ascending slot
+	dbs     []DBCounts // the databases that have keys, in ascending order
 	spare   []DBCounts // buffer to reuse for the next count
 	watched int
 }
@@ -36,7 +36,6 @@ type DBCounts struct {
 	// Arrays and PathHashes count the keys of these types, including those of hidden hash slots.
 	Arrays, PathHashes int64
 
-	slot               int
 	ttlSum, ttlSamples int64
 }
 
@@ -57,15 +56,19 @@ func (d *DBCounts) add(o DBCounts) {
 func (c *KeyCounts) Totals() (dbs []DBCounts, watched int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	byDB := func(d DBCounts, db int) int { return d.DB - db }
-	for _, s := range c.partitions {
+	lists := make([][]DBCounts, len(c.partitions))
+	for i, s := range c.partitions {
 		watched += s.watched
-		for _, d := range s.dbs {
-			i, found := slices.BinarySearchFunc(dbs, d.DB, byDB)
-			if !found {
-				dbs = slices.Insert(dbs, i, DBCounts{DB: d.DB})
-			}
-			dbs[i].add(d)
+		lists[i] = s.dbs
+	}
+	all := slices.Concat(lists...)
+	slices.SortFunc(all, func(a, b DBCounts) int { return a.DB - b.DB })
+	dbs = all[:0]
+	for _, d := range all {
+		if last := len(dbs) - 1; last >= 0 && dbs[last].DB == d.DB {
+			dbs[last].add(d)
+		} else {
+			dbs = append(dbs, d)
 		}
 	}
 	return slices.DeleteFunc(dbs, func(d DBCounts) bool { return d.Keys == 0 }), watched
@@ -85,19 +88,16 @@ func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	if c.partitions == nil {
 		c.partitions = make([]partitionCounts, len(t.ks.partitions))
 	}
-	c.slots = c.slots[:0]
-	for _, db := range t.ks.populated[allKeys].dbs.Load() {
-		c.slots = append(c.slots, db.slot)
-	}
-	slices.Sort(c.slots)
+	c.dbs = t.ks.populated[allKeys].sorted(c.dbs)
+	near, _ := slices.BinarySearch(c.dbs, preallocatedDBs)
 	first, sample := c.next, true
 	for n := range c.partitions {
 		i := (first + n) & (len(c.partitions) - 1) // the number of partitions is a power of two
 		part, counts := t.ks.partitions[i], &c.partitions[i]
 		if t.Locks.All() {
-			part.count(t, c.slots, counts, sample)
+			part.count(t, c.dbs[:near], counts, sample)
 		} else if stall := part.mu.LockUnlessStalled(); !stall.Exists() {
-			part.count(t, c.slots, counts, sample)
+			part.count(t, c.dbs[:near], counts, sample)
 			part.mu.Unlock()
 		} else {
 			skipped = true
@@ -109,31 +109,34 @@ func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	return skipped
 }
 
-// count recounts the keys of the partition into s. Unless sample is set, it keeps the previous TTL samples.
-func (part *partition) count(t *Txn, slots []int, s *partitionCounts, sample bool) {
+// count recounts the keys of the partition into s. Unless sample is set, it keeps the previous TTL samples. near
+// are the preallocated databases that may have keys.
+func (part *partition) count(t *Txn, near []int, s *partitionCounts, sample bool) {
 	last, dbs := s.dbs, s.spare[:0]
-	for _, slot := range slots {
-		if slot >= len(part.tables)+len(part.fresh) {
-			break
-		}
-		tb := t.ks.tableAt(part, slot)
+	add := func(db int, tb *table) {
 		if tb.d.Len() == 0 {
-			continue
+			return
 		}
-		d := DBCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
+		d := DBCounts{DB: db, Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
 		part.subtractHidden(t.ks, tb, &d)
-		d.slot, d.Arrays, d.PathHashes = slot, tb.counts.arrays, tb.counts.pathHashes
-		for len(last) > 0 && last[0].slot < slot {
+		d.Arrays, d.PathHashes = tb.counts.arrays, tb.counts.pathHashes
+		for len(last) > 0 && last[0].DB < db {
 			last = last[1:]
 		}
 		switch {
 		case d.Volatile == 0:
 		case sample:
 			part.sampleTTLs(t, tb, &d)
-		case len(last) > 0 && last[0].slot == slot:
+		case len(last) > 0 && last[0].DB == db:
 			d.ttlSum, d.ttlSamples = last[0].ttlSum, last[0].ttlSamples
 		}
 		dbs = append(dbs, d)
+	}
+	for _, db := range near {
+		add(db, part.tables[db])
+	}
+	for _, f := range part.far {
+		add(f.db, f.tb)
 	}
 	s.dbs, s.spare, s.watched = dbs, s.dbs, part.watched.Len()
 }
@@ -179,7 +182,7 @@ type Inventory struct {
 // Inventory counts the keys of all databases, except those of a Staging.
 func (g Global) Inventory() (c Inventory) {
 	for _, part := range g.t.ks.partitions {
-		for _, tb := range part.tables {
+		for _, tb := range part.visibleFrom(0) {
 			c.Keys += int64(tb.d.Len())
 			c.Timed += int64(tb.d.Timed())
 			c.Arrays += tb.counts.arrays

@@ -12,6 +12,7 @@
 //
 // The other protocols are explained in their files:
 //
+//	tables.go       which databases have tables
 //	change.go       who hears of a change, and when
 //	snapshot.go     snapshots without fork; also walk.go, handoff.go and frozen.go
 //	expire.go       expiry
@@ -41,6 +42,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/base/clock"
@@ -86,19 +88,18 @@ type Keyspace struct {
 	partitions    []*partition
 	partitionBits uint
 	databases     int
-	slots         slots
-	// dbs is the number of database slots for which every partition has a table. It changes only with all partitions
-	// locked.
-	dbs          int
-	policy       eviction.Settings
-	populated    [scopes]tableSet
-	snapshotting atomic.Bool
-	epoch        atomic.Uint32 // the lowest bit is the epoch bit of new records; see snapshot.go
-	trash        trash
-	readViews    cowlist.List[*ReadView] // the open read views
-	staged       cowlist.List[*column]   // the databases of all Stagings
-	indexer      Indexer                 // changes with all partitions locked
-	keepExpired  atomic.Bool             // expired keys are hidden, not deleted (a replica, or writes are paused)
+	dbGenerations [preallocatedDBs]atomic.Uint64 // see Generation
+	policy        eviction.Settings
+	populated     [scopes]tableSet
+	snapshotting  atomic.Bool
+	epoch         atomic.Uint32 // the lowest bit is the epoch bit of new records; see snapshot.go
+	trash         trash
+	readViews     cowlist.List[*ReadView] // the open read views
+	staged        cowlist.List[*column]   // the databases of all Stagings, by ascending ID
+	stagedMu      sync.Mutex              // held to add to staged
+	lastStagedID  int
+	indexer       Indexer     // changes with all partitions locked
+	keepExpired   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	generations *adaptive.Generations
 
@@ -111,6 +112,7 @@ type Keyspace struct {
 	waiters       *waitlist.Lists
 	otherHeaps    int          // heaps made by NewHeap
 	otherUsed     atomic.Int64 // bytes in use outside the partitions' heaps
+	tableBytes    atomic.Int64 // the part of otherUsed that the tables of far databases take
 	trackingBytes atomic.Int64
 	policyUsed    atomic.Int64  // see PolicyBytes
 	handedOff     atomic.Int64  // see SnapshotBytes
@@ -147,11 +149,9 @@ func New(o Options) (*Keyspace, error) {
 	if err := dict.HoldSeed(o.HashSeed); err != nil {
 		return nil, errors.Join(err, space.Close())
 	}
-	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, preallocatedDBs)}
+	ks := &Keyspace{space: space, databases: o.Databases, lastStagedID: o.Databases + preallocatedDBs}
 	ks.Time = &Time{source: o.Clock}
 	ks.generations = adaptive.NewGenerations()
-	ks.slots.of = map[int]int{}
-	ks.slots.count.Store(int32(ks.dbs))
 	ks.partitionBits = uint(bits.Len(uint(min(o.Partitions, MaxPartitions) - 1)))
 	ks.slotted = o.Slotted
 	partitionShift := 64 - ks.partitionBits
@@ -159,9 +159,10 @@ func New(o Options) (*Keyspace, error) {
 		slottedOpen.Add(1)
 		partitionShift = 0 // the hash slot is in the low bits
 	}
-	ks.Manager.Init(1<<ks.partitionBits, partitionShift, ks.settle)
+	ks.Manager.Init(1<<ks.partitionBits, partitionShift)
 	for i := range 1 << ks.partitionBits {
-		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
+		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), none: ks.newTable()}
+		part.tables = make([]*table, min(o.Databases, preallocatedDBs))
 		part.heap.ShareSlabs()
 		part.heap.CountIn(&ks.used)
 		part.mu = ks.PartitionMutex(i)
@@ -247,6 +248,6 @@ func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 
 // Slack is the number of free bytes in slabs that are in use.
 func (ks *Keyspace) Slack() int64 {
-	offHeap := ks.Used() + ks.TrackingBytes() - ks.PolicyBytes()
+	offHeap := ks.Used() + ks.TrackingBytes() - ks.PolicyBytes() - ks.tableBytes.Load()
 	return max(ks.space.InUse()-ks.space.Ownerless()-offHeap, 0)
 }

@@ -25,7 +25,7 @@ func (part *partition) listedValue(tb *table, key string) (o value.Object, ok bo
 // only the keys in the maintenance lists.
 func (g Global) AnyListed() bool {
 	for _, part := range g.t.ks.partitions {
-		for _, tb := range part.tables {
+		for _, tb := range part.visibleFrom(0) {
 			for _, key := range tb.listed.Keys() {
 				if _, ok := part.listedValue(tb, key); ok {
 					return true
@@ -45,7 +45,6 @@ const maintainSteps = 512
 // Step works on the next value that needs maintenance, and reports whether the round is complete. It skips a partition
 // that a slow command holds. The caller holds its worker lock.
 func (m *Maintainer) Step(t *Txn) (done bool) {
-	t.settleSlots()
 	for m.partition < len(t.ks.partitions) && !m.stepIn(t, t.ks.partitions[m.partition]) {
 		*m = Maintainer{partition: m.partition + 1}
 	}
@@ -61,8 +60,10 @@ func (m *Maintainer) stepIn(t *Txn, part *partition) (found bool) {
 		return false
 	}
 	defer t.Unlock()
-	for ; m.db < len(part.tables); m.db, m.next = m.db+1, 0 {
-		tb := part.tables[m.db]
+	for db, tb := range part.visibleFrom(m.db) {
+		if db != m.db {
+			m.db, m.next = db, 0
+		}
 		if m.next >= len(tb.listed.Keys()) {
 			continue
 		}

@@ -10,8 +10,8 @@ import (
 // newest is the value that the owner of a Txn is writing. It is the likeliest to be plain, and a sweep might have to
 // pass millions of small keys to find it. So the Sweeps that use the Txn begin there.
 type newest struct {
-	key  Key
-	slot int
+	key Key
+	db  int
 	// unfinished is set for a long value that a loader is still building, and that is therefore in no table. A queue
 	// may fit into memory only if it is compressed, so it has to be compressed while it is loaded.
 	unfinished value.Object
@@ -22,7 +22,7 @@ type newest struct {
 const NewestTable = -1
 
 // SweepFirst makes the Sweeps that use t begin with the value of k in the selected database, until ForgetFirst.
-func (t *Txn) SweepFirst(k Key) { t.newest = newest{key: k, slot: t.db, visit: true} }
+func (t *Txn) SweepFirst(k Key) { t.newest = newest{key: k, db: t.db, visit: true} }
 
 // SweepUnfinished is like SweepFirst for a value that has the given kind and word, and whose blocks are in the heap of
 // k. Only its nodes may be compressed.
@@ -58,8 +58,8 @@ func (s *Sweep) findNewest(t *Txn) (o value.Object, ok bool) {
 	if t.newest.unfinished.Heap != nil {
 		return t.newest.unfinished, true
 	}
-	defer t.selectSlot(t.db)
-	t.db = t.newest.slot
+	defer t.Select(t.db)
+	t.db = t.newest.db
 	_, s.at.tb = t.locate(t.newest.key)
 	return s.seek(t.newest.key)
 }

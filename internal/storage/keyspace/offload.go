@@ -109,13 +109,13 @@ func (x *Transfer) prefetch(t *Txn, i int, hints *[lookAhead]Hint) {
 	}
 	if next := i + lookAhead; next < len(x.items) {
 		hints[next%lookAhead] = Hint{}
-		if it := x.items[next]; it.table < t.ks.dbs {
+		if it := x.items[next]; it.table < len(it.part.tables) {
 			hints[next%lookAhead] = f.Bucket(it.table, it.key.Hash)
 		}
 	}
 }
 
-// findAgain looks k up in a table of l.part, given by its index for Keyspace.tableAt, and reports whether k exists and
+// findAgain looks k up in a table of l.part, given by its ID for Keyspace.tableAt, and reports whether k exists and
 // is not frozen. The value, and even the table, may have been replaced while the partition was unlocked.
 func (l *location) findAgain(ks *Keyspace, table int, k Key) bool {
 	l.tb = ks.tableAt(l.part, table)
@@ -328,8 +328,8 @@ func (h *Hand) next(t *Txn) (*partition, *handPartition) {
 // lapShare returns the fraction of a lap over part that the given number of records represents. It updates Keys.
 func (h *Hand) lapShare(part *partition, records int) float64 {
 	keys := 0
-	for i := 0; h.ks.tableAt(part, i) != nil; i++ {
-		keys += h.ks.tableAt(part, i).d.Len()
+	for _, tb := range h.ks.tablesFrom(part, 0) {
+		keys += tb.d.Len()
 	}
 	at := &h.partitions[part.index]
 	h.keys.Add(int64(keys - at.keys))

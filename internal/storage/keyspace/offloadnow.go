@@ -76,11 +76,12 @@ func (c Cold) Offload(k Key) error {
 
 func (x *Transfer) addKey(t *Txn, k Key) {
 	part, tb := t.locate(k)
-	o, found := part.lookup(tb, k)
-	for i := 0; found && t.ks.tableAt(part, i) != nil; i++ {
-		if t.ks.tableAt(part, i) == tb {
-			x.addIfMovable(t.ks, part, i, o)
-		}
+	id := t.db
+	if tb.column != nil {
+		id = tb.column.id
+	}
+	if o, found := part.lookup(tb, k); found {
+		x.addIfMovable(t.ks, part, id, o)
 	}
 }
 

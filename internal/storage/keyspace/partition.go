@@ -23,8 +23,9 @@ const MaxPartitions = locking.MaxPartitions
 type partition struct {
 	mu      *thread.Mutex // see locking.Manager.PartitionMutex
 	heap    *offheap.Heap
-	tables  []*table // indexed by database slot; see slots.go
-	fresh   []*table // continues tables, for slots assigned since the last settle
+	tables  []*table   // of the first databases; see tables.go
+	far     []farTable // of the others, by ascending database
+	none    *table     // stands in for the tables that do not exist, and is always empty
 	watched watch.Table
 	frozen  map[unsafe.Pointer]*frozen // values that a snapshot saves in slices, keyed by structureOf
 	index   int                        // position in Keyspace.partitions; never changes
@@ -38,18 +39,17 @@ type table struct {
 	d          slottable.Table
 	noted      [scopes]bool // the table is known to be in Keyspace.populated
 	snapshot   *Snapshot    // the running snapshot, if it includes this table
-	snapshotDB int          // the table's database slot at the start of the snapshot
+	snapshotDB int          // the table's database at the start of the snapshot
 
 	adaptive *adaptiveTable // nil unless an adaptive policy needs it
 
 	tags   *tagindex.Index // nil until a value has tags
 	listed keylist.List    // keys that need periodic maintenance; see listed.go
 	counts typeCounts      // number of values of certain types, for Global.Inventory
-	staged bool            // the table belongs to a Staging
 
-	stagedDB int // the number of the database, while the table is staged
-
-	stagedIndex atomic.Pointer[func(key []byte, o value.Object) bool] // see Staging.KeepInMemory
+	column  *column // nil unless the table belongs to a Staging
+	counted bool    // the table itself is a part of Keyspace.Used, as in a far database
+	emptied bool    // the table is in Txn.emptied
 }
 
 // Key is a key with its hash. Its bytes belong to the caller.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"iter"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -11,7 +12,7 @@ import (
 	"sigrun/internal/storage/eviction"
 )
 
-// There is a table for each database in each partition, and most of them are empty. Eviction and expiry must not lock
+// There are many tables, and most of them are empty. Eviction and expiry must not lock
 // thousands of tables to find a key, or to find that there is none. So for each kind of key that they look for, the
 // keyspace keeps the set of tables that have such keys.
 //
@@ -51,13 +52,13 @@ func (tb *table) has(s scope) bool {
 type tableSet struct {
 	dbs cowlist.List[*populatedDB] // the databases that have a table in the set
 
-	mu     sync.Mutex // guards bySlot, and is held for each change
-	bySlot map[int]*populatedDB
+	mu       sync.Mutex // guards byNumber, and is held for each change
+	byNumber map[int]*populatedDB
 }
 
 // populatedDB is one database's part of a tableSet.
 type populatedDB struct {
-	slot       int
+	number     int
 	partitions [MaxPartitions / 64]atomic.Uint64 // bitmap of the partitions whose table is in the set
 }
 
@@ -74,12 +75,12 @@ func (db *populatedDB) partitionsFrom(first int) iter.Seq[int] {
 	}
 }
 
-// next returns the lowest partition from first on whose table for a slot is in the set, or MaxPartitions if there is
-// none.
-func (s *tableSet) next(slot, first int) int {
+// next returns the lowest partition from first on whose table for a database is in the set, or MaxPartitions if there
+// is none.
+func (s *tableSet) next(number, first int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if db := s.bySlot[slot]; db != nil {
+	if db := s.byNumber[number]; db != nil {
 		for i := range db.partitionsFrom(first) {
 			if i >= first {
 				return i
@@ -89,23 +90,33 @@ func (s *tableSet) next(slot, first int) int {
 	return MaxPartitions
 }
 
-func (s *tableSet) add(slot, partition int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.bySlot == nil {
-		s.bySlot = map[int]*populatedDB{}
+// sorted returns the numbers of the databases in ascending order, in buffer if they fit.
+func (s *tableSet) sorted(buffer []int) []int {
+	buffer = buffer[:0]
+	for _, db := range s.dbs.Load() {
+		buffer = append(buffer, db.number)
 	}
-	if s.bySlot[slot] == nil {
-		s.bySlot[slot] = &populatedDB{slot: slot}
-		s.dbs.Add(s.bySlot[slot])
-	}
-	s.bySlot[slot].partitions[partition/64].Or(1 << (partition % 64))
+	slices.Sort(buffer)
+	return buffer
 }
 
-func (s *tableSet) remove(slot, partition int) {
+func (s *tableSet) add(number, partition int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	db := s.bySlot[slot]
+	if s.byNumber == nil {
+		s.byNumber = map[int]*populatedDB{}
+	}
+	if s.byNumber[number] == nil {
+		s.byNumber[number] = &populatedDB{number: number}
+		s.dbs.Add(s.byNumber[number])
+	}
+	s.byNumber[number].partitions[partition/64].Or(1 << (partition % 64))
+}
+
+func (s *tableSet) remove(number, partition int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	db := s.byNumber[number]
 	if db == nil {
 		return // another evictor has already removed the table
 	}
@@ -115,26 +126,31 @@ func (s *tableSet) remove(slot, partition int) {
 			return
 		}
 	}
-	delete(s.bySlot, slot)
+	delete(s.byNumber, number)
 	s.dbs.Remove(db)
 }
 
-// notePopulated adds tb, the table of part for a database slot, to the sets in ks.populated in which it belongs. Call
+// notePopulated adds tb, the table of part for a database, to the sets in ks.populated in which it belongs. Call
 // it after tb has gained a key or an expiry.
-func (ks *Keyspace) notePopulated(part *partition, tb *table, slot int) {
+func (ks *Keyspace) notePopulated(part *partition, tb *table, number int) {
 	for s := range scopes {
-		if !tb.noted[s] && tb.has(s) && !tb.staged {
+		if !tb.noted[s] && tb.has(s) && tb.column == nil {
 			tb.noted[s] = true
-			ks.populated[s].add(slot, part.index)
+			ks.populated[s].add(number, part.index)
 		}
 	}
 }
 
-// noteMoved updates ks.populated for a table that has just been moved into a database slot.
-func (ks *Keyspace) noteMoved(part *partition, slot int) {
-	tb := part.tables[slot]
+// noteMoved updates ks.populated for a table that has just been moved into a database.
+func (ks *Keyspace) noteMoved(part *partition, number int) {
+	tb := part.tableOf(number)
 	clear(tb.noted[:])
-	ks.notePopulated(part, tb, slot)
+	ks.notePopulated(part, tb, number)
+	for s := range scopes {
+		if tb == part.none { // an entry that nobody removes would take memory that nobody counts
+			ks.populated[s].remove(number, part.index)
+		}
+	}
 }
 
 // forgetIfEmpty removes the selected database's table in part from Keyspace.populated[s], if it has no keys of that
@@ -147,9 +163,9 @@ func (t *Txn) forgetIfEmpty(part *partition, s scope) {
 }
 
 // checkPopulated verifies that a table is in the sets in which it belongs. All partitions are locked.
-func (ks *Keyspace) checkPopulated(part *partition, slot int) error {
+func (ks *Keyspace) checkPopulated(part *partition, number int) error {
 	for s := range scopes {
-		tb, db := part.tables[slot], ks.populated[s].bySlot[slot]
+		tb, db := part.tableOf(number), ks.populated[s].byNumber[number]
 		inSet := db != nil && db.partitions[part.index/64].Load()>>(part.index%64)&1 != 0
 		if !inSet && (tb.has(s) || tb.noted[s]) {
 			return errors.New("it is missing from a set of populated tables")

@@ -83,8 +83,10 @@ func (f Prefetcher) mayRead(db int) bool {
 
 // Prefetch starts loading the bucket for hash into the CPU cache, in the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
-	part := s.ks.partitionOf(hash)
-	t.staged[part.index].d.For(hash).Prefetch(part.heap, hash)
+	if t.staged.db < preallocatedDBs {
+		part := s.ks.partitionOf(hash)
+		t.staged.tables[part.index].d.For(hash).Prefetch(part.heap, hash)
+	}
 }
 
 // Record starts loading the record at a hint that Bucket found.

@@ -45,7 +45,7 @@ func (t *Txn) NewReadView(l Listener) *ReadView {
 	in.horizon = t.horizonAtFirstUse()
 	in.tables = make([]*table, len(t.ks.partitions))
 	for i, part := range t.ks.partitions {
-		if fresh := t.db >= len(part.tables); fresh {
+		if isFar := t.db >= len(part.tables); isFar {
 			in.lock(part)
 		}
 		in.tables[i] = part.selected(t)

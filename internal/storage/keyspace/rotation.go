@@ -59,7 +59,7 @@ func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 			wholeRound = true
 			continue
 		}
-		t.db = r.dbs[r.db].slot
+		t.db = r.dbs[r.db].number
 		part := t.ks.partitions[r.partition]
 		if !e.lock(t, part) {
 			return false

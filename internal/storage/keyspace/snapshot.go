@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"iter"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -77,13 +79,14 @@ type Snapshot struct {
 	only       *hashslot.SlotSet // the hash slots to save; nil for all
 	walker     Saver
 	writers    Saver
-	tables     [][]*table    // the tables at the start of the snapshot, by database slot, then partition
-	refs       []offheap.Ref // records to visit next; used only by the walker
-	ends       []bucketEnd   // bucket boundaries in refs; used only by the walker
-	chosen     []offheap.Ref // elements of a frozen value to save next; used only by the walker
+	tables     [][]tablePosition // for each of dbs, its tables at the start
+	refs       []offheap.Ref     // records to visit next; used only by the walker
+	ends       []bucketEnd       // bucket boundaries in refs; used only by the walker
+	chosen     []offheap.Ref     // elements of a frozen value to save next; used only by the walker
 	aborted    atomic.Bool
 	saved      atomic.Int64 // records saved so far
-	sizes      [][2]int     // for each database slot: number of keys, and of keys with an expiry
+	dbs        []int        // the databases that may have had keys at the start, in ascending order
+	sizes      [][2]int     // for each of dbs: number of keys, and of keys with an expiry
 	total      int64
 	workerLock *WorkerLock   // the walker's worker lock
 	locks      locking.Locks // the partitions that the walker has locked
@@ -113,11 +116,16 @@ func (c *Snapshot) Total() int64 { return c.total }
 // Saved is the number of records saved so far.
 func (c *Snapshot) Saved() int64 { return c.saved.Load() }
 
-// Databases is the number of databases.
-func (c *Snapshot) Databases() int { return len(c.sizes) }
+// Databases yields the databases that may have had keys at the start of the snapshot.
+func (c *Snapshot) Databases() iter.Seq[int] { return slices.Values(c.dbs) }
 
 // Len returns the number of records in database db at the start of the snapshot, and how many of them had an expiry.
-func (c *Snapshot) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes[db][1] }
+func (c *Snapshot) Len(db int) (n, expires int) {
+	if i, found := slices.BinarySearch(c.dbs, db); found {
+		return c.sizes[i][0], c.sizes[i][1]
+	}
+	return 0, 0
+}
 
 // Abort makes the rest of the walk save nothing.
 func (c *Snapshot) Abort() {
@@ -175,15 +183,20 @@ func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Sn
 	ks := g.t.ks
 	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes(), hasAges: ks.Policy().Adaptive()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
-	for db := range ks.dbs {
-		column := make([]*table, len(ks.partitions))
+	c.dbs = ks.InUse()
+	for _, db := range c.dbs {
+		var column []tablePosition
 		var size [2]int
 		for i, part := range ks.partitions {
-			column[i] = part.tables[db]
+			tb := part.tableOf(db)
+			if tb == part.none {
+				continue
+			}
+			column = append(column, tablePosition{partition: i, tb: tb})
 			// The table remembers its database, because SWAPDB may move it before it is saved.
-			column[i].snapshot, column[i].snapshotDB = c, db
-			size[0] += column[i].d.Len()
-			size[1] += column[i].d.Expires()
+			tb.snapshot, tb.snapshotDB = c, db
+			size[0] += tb.d.Len()
+			size[1] += tb.d.Expires()
 		}
 		c.total += int64(size[0])
 		c.tables = append(c.tables, column)

@@ -1,7 +1,10 @@
 package keyspace
 
 import (
+	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/watch"
@@ -17,8 +20,13 @@ type Staging struct {
 	dbs map[int]*column // the staged tables, keyed by database number
 }
 
-// column is the tables of one database, by partition.
-type column []*table
+// column is the tables of one staged database.
+type column struct {
+	id     int      // above the numbers of all databases; see tables.go
+	tables []*table // by partition, whose lock guards it in a far database
+	db     int
+	needs  atomic.Pointer[func(key []byte, o value.Object) bool] // see Staging.KeepInMemory
+}
 
 // NewStaging returns an empty Staging. End it with Discard or Global.Replace.
 func (ks *Keyspace) NewStaging() *Staging { return &Staging{ks: ks, dbs: map[int]*column{}} }
@@ -29,16 +37,35 @@ func (s *Staging) Select(t *Txn, db int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dbs[db] == nil {
-		var tables column
-		for range s.ks.partitions {
-			tb := s.ks.newTable()
-			tb.staged, tb.stagedDB = true, db
-			tables = append(tables, tb)
-		}
-		s.dbs[db] = &tables
-		s.ks.staged.Add(&tables)
+		s.dbs[db] = s.ks.addColumn(db)
 	}
-	t.db, t.staged = stagedSlot, *s.dbs[db]
+	t.db, t.staged = stagedDB, s.dbs[db]
+}
+
+func (ks *Keyspace) addColumn(db int) *column {
+	c := &column{tables: make([]*table, len(ks.partitions)), db: db}
+	for i, part := range ks.partitions {
+		c.tables[i] = part.none
+		if db < preallocatedDBs {
+			c.tables[i] = ks.newTable()
+			c.tables[i].column = c
+		}
+	}
+	ks.stagedMu.Lock()
+	defer ks.stagedMu.Unlock()
+	ks.lastStagedID++
+	c.id = ks.lastStagedID
+	ks.staged.Add(c)
+	return c
+}
+
+// withdraw takes the tables of s out of the sight of sweeps.
+func (s *Staging) withdraw() {
+	own := map[*column]bool{}
+	for _, c := range s.dbs {
+		own[c] = true
+	}
+	s.ks.staged.RemoveFunc(func(c *column) bool { return own[c] })
 }
 
 // KeepInMemory prevents a value of s from being offloaded if needs returns true for it, as Indexer.Needs does for
@@ -46,21 +73,20 @@ func (s *Staging) Select(t *Txn, db int) {
 func (s *Staging) KeepInMemory(needs func(db int, key []byte, o value.Object) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for db, tables := range s.dbs {
-		inDB := func(key []byte, o value.Object) bool { return needs(db, key, o) }
-		for _, tb := range *tables {
-			tb.stagedIndex.Store(&inDB)
-		}
+	for db, c := range s.dbs {
+		c.needs.Store(new(func(key []byte, o value.Object) bool { return needs(db, key, o) }))
 	}
 }
 
 // Discard frees the keys of s in the background. No Txn may use s any more. After Replace
 // it does nothing.
 func (s *Staging) Discard() {
-	for _, tables := range s.dbs {
-		s.ks.staged.Remove(tables) // first, so that no sweep finds a table that is being freed
-		for i, tb := range *tables {
-			s.ks.trash.add(discarded{part: s.ks.partitions[i], tb: tb})
+	s.withdraw() // first, so that no sweep finds a table that is being freed
+	for _, c := range s.dbs {
+		for i, part := range s.ks.partitions {
+			if tb := c.tables[i]; tb != part.none {
+				s.ks.trash.add(discarded{part: part, tb: tb})
+			}
 		}
 	}
 	clear(s.dbs)
@@ -74,25 +100,24 @@ func (g Global) Replace(s *Staging) {
 	all := func(int) bool { return true }
 	g.t.waits.Replaced(all)
 	ks.Forecast.FlushAll()
-	for _, part := range ks.partitions {
-		for slot, tb := range part.tables {
-			if !tb.d.Unused(part.heap) { // even a table without keys may own memory
+	g.t.dropEmptied()
+	for _, db := range slices.Backward(ks.InUse()) {
+		for _, part := range ks.partitions {
+			if tb := part.tableOf(db); !tb.d.Unused(part.heap) { // even a table without keys may own memory
 				ks.trash.add(discarded{part: part, tb: tb})
 			}
-			part.tables[slot] = ks.newTable()
+			ks.place(part, db, part.none)
 		}
+	}
+	for _, part := range ks.partitions {
 		part.watched.Replaced(all, func(int, Key) (before, after watch.State) { return watch.Live, watch.Live })
 	}
-	for db, tables := range s.dbs {
-		ks.staged.Remove(tables)
-		slot := ks.slot(db)
-		ks.settle()
-		for i, tb := range *tables {
-			invariant.Assert(tb.staged && tb.snapshot == nil, "a staged table has been visible")
-			tb.staged = false
-			tb.stagedIndex.Store(nil)
-			ks.partitions[i].tables[slot] = tb
-			ks.noteMoved(ks.partitions[i], slot)
+	s.withdraw()
+	for _, db := range slices.Sorted(maps.Keys(s.dbs)) {
+		for i, tb := range s.dbs[db].tables {
+			invariant.Assert(tb.snapshot == nil, "a staged table has been visible")
+			tb.column = nil
+			ks.place(ks.partitions[i], db, tb)
 		}
 	}
 	clear(s.dbs)
@@ -101,25 +126,9 @@ func (g Global) Replace(s *Staging) {
 	ks.epoch.Store(0)
 	ks.inverted = nil
 	for db := range preallocatedDBs {
-		ks.slots.generation(db).Add(1)
+		ks.generationOf(db).Add(1)
 	}
 	if g.t.tracker != nil {
 		g.t.tracker.Flushed(g.t)
 	}
-}
-
-// tableAt returns table number i of a locked partition, or nil if it has no more. The visible tables come first, by
-// slot. Those of the Stagings follow: a replica has to compress and defragment while it loads, because its primary's
-// data may fit in no other way.
-func (ks *Keyspace) tableAt(part *partition, i int) *table {
-	for _, visible := range [...][]*table{part.tables, part.fresh} {
-		if i < len(visible) {
-			return visible[i]
-		}
-		i -= len(visible)
-	}
-	if staged := ks.staged.Load(); i < len(staged) {
-		return (*staged[i])[part.index]
-	}
-	return nil
 }

@@ -78,6 +78,10 @@ func expiryOf(r dict.Rec) clock.UnixMilli {
 // insert adds a new record for a key that find didn't find.
 func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	t.deleteKeptExpired(l, k)
+	if l.tb == l.part.none {
+		l.tb = t.addTable(l.part)
+		l.d = l.tb.d.For(k.Hash)
+	}
 	t.useBudget(l.part)
 	h := l.part.heap
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
@@ -90,7 +94,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	if t.ks.inverted != nil && t.ks.inverted.Has(k.Slot()) {
 		epoch ^= 1
 	}
-	if l.tb.staged {
+	if l.tb.column != nil {
 		epoch = 0 // see Global.Replace
 	}
 	rec.SetEpoch(epoch)
@@ -148,7 +152,9 @@ func (t *Txn) Reserve(n int) {
 	each := n / len(t.ks.partitions) * 4 / 5 // aim low: a segment that is too small grows
 	for _, part := range t.ks.partitions {
 		t.Locks.LockPartition(part.index)
-		part.selected(t).d.Reserve(part.heap, each)
+		if tb := part.selected(t); tb != part.none { // a far database gets no table that might stay empty
+			tb.d.Reserve(part.heap, each)
+		}
 		t.Unlock()
 	}
 }
@@ -173,16 +179,16 @@ func (t *Txn) Delete(k Key) bool {
 func (t *Txn) Rename(src, dst Key) error { return t.move(src, t.db, dst) }
 
 // Move moves the value of k to database db. What k held there is deleted. It fails like Rename.
-func (t *Txn) Move(k Key, db int) error { return t.move(k, t.ks.slot(db), k) }
+func (t *Txn) Move(k Key, db int) error { return t.move(k, db, k) }
 
 // move transfers the value from one record to another. Blocks outside the record stay where they
 // are, even in the heap of another partition: see offheap.Heap.Free.
-func (t *Txn) move(src Key, slot int, dst Key) error {
+func (t *Txn) move(src Key, db int, dst Key) error {
 	var l location
 	if !t.find(src, &l) {
 		return nil
 	}
-	if o := l.object(); o.Cold() && t.ks.indexNeeds(l.tb, slot, dst.B, o) {
+	if o := l.object(); o.Cold() && t.ks.indexNeeds(l.tb, db, dst.B, o) {
 		if err := t.Cold().LoadKey(src); err != nil {
 			return err
 		}
@@ -196,14 +202,14 @@ func (t *Txn) move(src Key, slot int, dst Key) error {
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	moveFrozen(l.part, t.ks.partitionOf(dst.Hash), o)
 	l.unlink(t, src)
-	t.putBuffer(slot, dst, s)
+	t.putBuffer(db, dst, s)
 	return nil
 }
 
-// putBuffer makes dst, in the database of a slot, a record of shape s whose value is t.buf.
-func (t *Txn) putBuffer(slot int, dst Key, s dict.Shape) {
-	defer t.selectSlot(t.db)
-	t.db = slot
+// putBuffer makes dst, in database db, a record of shape s whose value is t.buf.
+func (t *Txn) putBuffer(db int, dst Key, s dict.Shape) {
+	defer t.Select(t.db)
+	t.db = db
 	var to location
 	found := t.find(dst, &to)
 	copy(to.put(t, dst, found, s), t.buf)
@@ -220,7 +226,7 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	o := l.readable(t)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	o.Class().Copy(t.Heap(dst), t.buf, o)
-	t.putBuffer(t.ks.slot(db), dst, o.PrepareRename())
+	t.putBuffer(db, dst, o.PrepareRename())
 }
 
 // Heap is where the blocks of k's value come from. t has locked the partition of k.
@@ -258,4 +264,7 @@ func (l *location) unlink(t *Txn, k Key) {
 		l.tb.adaptive.deleted(r, k.Hash)
 	}
 	l.part.heap.Free(r, offheap.Records)
+	if l.tb.counted && l.tb.d.Len() == 0 {
+		l.noteEmptied(t)
+	}
 }

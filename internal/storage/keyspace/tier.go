@@ -219,21 +219,21 @@ func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
 	return int64(len(ks.Tier.marks))
 }
 
-// mayOffload reports whether o is eligible for the disk tier. tb is o's table, and slot its database slot, which is
+// mayOffload reports whether o is eligible for the disk tier. tb is o's table, and db its database, which is
 // ignored if tb is staged.
-func (ks *Keyspace) mayOffload(tb *table, slot int, o value.Object) bool {
+func (ks *Keyspace) mayOffload(tb *table, db int, o value.Object) bool {
 	if o.Cold() {
 		return false
 	}
 	s, length := ks.Tier.settings.Load(), o.FlatLength()
-	return max(s.MinLength, 1) <= length && length <= s.MaxLength && !ks.indexNeeds(tb, slot, o.Rec.Key(), o)
+	return max(s.MinLength, 1) <= length && length <= s.MaxLength && !ks.indexNeeds(tb, db, o.Rec.Key(), o)
 }
 
 // indexNeeds reports whether a search index needs the value o in memory while key holds it.
-func (ks *Keyspace) indexNeeds(tb *table, slot int, key []byte, o value.Object) bool {
-	if tb.staged {
-		needs := tb.stagedIndex.Load()
+func (ks *Keyspace) indexNeeds(tb *table, db int, key []byte, o value.Object) bool {
+	if tb.column != nil {
+		needs := tb.column.needs.Load()
 		return needs != nil && (*needs)(key, o)
 	}
-	return ks.indexer != nil && ks.indexer.Needs(ks.Number(slot), key, o)
+	return ks.indexer != nil && ks.indexer.Needs(db, key, o)
 }

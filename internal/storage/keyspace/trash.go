@@ -58,6 +58,7 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 			tb.listed = keylist.List{}
 			tb.dropAdaptive()
 			tb.counts = typeCounts{}
+			ks.count(tb, false)
 			return 0
 		}
 		n -= len(refs) + 1

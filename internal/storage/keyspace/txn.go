@@ -69,16 +69,16 @@ type Txn struct {
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
 
-	ks          *Keyspace
-	mode        Mode
-	restoredAge adaptive.Age // see Restore
-	result      Result
-	observer    Observer
-	tracker     Tracker                                // nil while no client caches keys
-	audit       func(db int, key []byte, changed bool) // see Audit
-	db          int                                    // slot of the selected database
-	// the selected Staging table of each partition, if db is stagedSlot
-	staged             []*table
+	ks                 *Keyspace
+	mode               Mode
+	restoredAge        adaptive.Age // see Restore
+	result             Result
+	observer           Observer
+	tracker            Tracker                                // nil while no client caches keys
+	audit              func(db int, key []byte, changed bool) // see Audit
+	db                 int                                    // the selected database
+	staged             *column                                // the selected database of a Staging, if db is stagedDB
+	emptied            []emptiedTable
 	now                clock.UnixMilli // see Time
 	expiresOrIsEvicted bool            // t is deleting an expired or evicted key
 	access             eviction.Clock
@@ -177,6 +177,9 @@ func (t *Txn) Unlock() {
 	if len(t.touched) > 0 {
 		t.applyAlways()
 	}
+	if len(t.emptied) > 0 {
+		t.dropEmptied()
+	}
 	if t.knowsReadViews {
 		t.readViews, t.knowsReadViews = nil, false
 	}
@@ -213,17 +216,6 @@ func (t *Txn) locate(k Key) (*partition, *table) {
 		return part, part.tables[t.db]
 	}
 	return part, part.selected(t)
-}
-
-// selected is the partition's table of t's database.
-func (part *partition) selected(t *Txn) *table {
-	switch {
-	case t.db < len(part.tables):
-		return part.tables[t.db]
-	case t.db == stagedSlot:
-		return t.staged[part.index]
-	}
-	return part.freshTable(t.ks, t.db)
 }
 
 // find looks k up. It always fills in the partition and table of l, and the position if k exists. An

@@ -32,7 +32,7 @@ const gatherBatch = 16
 
 // walkPosition is how far the walker has come.
 type walkPosition struct {
-	db   int
+	db   int             // index into Snapshot.dbs
 	left []tablePosition // the tables of db that are not done
 	turn int             // index into left of the table to scan next
 	own  []byte          // output buffer, reused for each slice
@@ -40,6 +40,7 @@ type walkPosition struct {
 
 type tablePosition struct {
 	partition int
+	tb        *table
 	pos       uint64
 }
 
@@ -81,15 +82,12 @@ func (c *Snapshot) Walk(emit func(p []byte) error) error {
 
 // step saves one slice from the next partition in turn, and reports whether there are more.
 func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
-	column := c.tables[at.db]
 	if len(at.left) == 0 {
-		for i := range column {
-			at.left = append(at.left, tablePosition{partition: i})
-		}
+		at.left = append(at.left, c.tables[at.db]...)
 	}
 	at.turn %= len(at.left)
 	t := &at.left[at.turn]
-	at.own, t.pos = c.slice(at.db, t.partition, column[t.partition], t.pos, at.own[:0])
+	at.own, t.pos = c.slice(c.dbs[at.db], t.partition, t.tb, t.pos, at.own[:0])
 	put(c.walker.Finish(at.own))
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
@@ -199,8 +197,8 @@ func (c *Snapshot) finish(put func([]byte)) {
 		part.heap.Guard, part.heap.Saving = nil, nil
 	}
 	for _, column := range c.tables {
-		for _, tb := range column {
-			tb.snapshot = nil
+		for _, t := range column {
+			t.tb.snapshot = nil
 		}
 	}
 	c.unlock()

@@ -19,7 +19,7 @@ const seeds = 2000
 // TestLocks builds itself again with simulated mutexes, and runs the simulation there.
 func TestLocks(t *testing.T) {
 	var manager locking.Manager
-	manager.Init(1, 0, nil)
+	manager.Init(1, 0)
 	if _, simulated := any(manager.PartitionMutex(0)).(*locks.Mutex); !simulated {
 		rebuild(t)
 		return

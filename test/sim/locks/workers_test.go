@@ -44,7 +44,7 @@ type worker struct {
 // allows.
 func play(w *sim.World) {
 	s := &server{World: w}
-	s.manager.Init(partitions, 0, func() {})
+	s.manager.Init(partitions, 0)
 	s.manager.LoopsResumed = func(on bool) { s.loopsResumed = on }
 	for range loops {
 		s.loopWorkerLocks = append(s.loopWorkerLocks, s.manager.NewLoopLock())

@@ -20,7 +20,7 @@ type oneLoop struct {
 // newOneLoop returns a loop whose slow worker has the worker lock.
 func newOneLoop() *oneLoop {
 	l := &oneLoop{busy: []Key{{Hash: 5}}, free: []Key{{Hash: 2}}}
-	l.manager.Init(8, 0, func() {})
+	l.manager.Init(8, 0)
 	workerLock := l.manager.NewLoopLock()
 	l.slow, l.quick = workerLock.NewLocks(), workerLock.Sibling().NewLocks()
 	workerLock.Lock()

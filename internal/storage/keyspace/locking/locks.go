@@ -215,7 +215,6 @@ func (l *Locks) releaseWorkerLock() {
 func (l *Locks) lockedAll() {
 	l.mode = allPartitions
 	l.manager.recordHolder(l)
-	l.manager.lockedAll()
 }
 
 // Observe is like LockAll, for a caller such as INFO that needs no keys and must not wait for slow commands. If any are

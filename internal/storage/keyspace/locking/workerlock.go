@@ -27,10 +27,9 @@ type Manager struct {
 	others     cowlist.List[*thread.Mutex]
 	partitions []paddedMutex
 
-	shift     uint // bit position of the partition number in a hash
-	lockedAll func()
-	holders   []atomic.Pointer[Locks] // the holder of each partition; tracked only in builds with invariants
-	slowed    event.Signal            // see NextSlow
+	shift   uint                    // bit position of the partition number in a hash
+	holders []atomic.Pointer[Locks] // the holder of each partition; tracked only in builds with invariants
+	slowed  event.Signal            // see NextSlow
 
 	// These fields describe the running global transaction. Only the holder of global changes them.
 	loopsResumed atomic.Bool     // the loops' worker locks have been released at least once
@@ -45,13 +44,12 @@ type paddedMutex struct {
 	_ [64]byte
 }
 
-// Init makes the locks of n partitions. The bits of a hash from shift on select its partition. lockedAll is called
-// whenever a transaction has locked all partitions.
-func (mgr *Manager) Init(n int, shift uint, lockedAll func()) {
+// Init makes the locks of n partitions. The bits of a hash from shift on select its partition.
+func (mgr *Manager) Init(n int, shift uint) {
 	invariant.Assert(n > 0 && n <= MaxPartitions && n&(n-1) == 0,
 		"the number of partitions is no power of two up to MaxPartitions")
 	mgr.partitions, mgr.holders = make([]paddedMutex, n), make([]atomic.Pointer[Locks], n)
-	mgr.shift, mgr.lockedAll = shift, lockedAll
+	mgr.shift = shift
 }
 
 // PartitionOf returns the number of the partition that a hash selects.

@@ -10,7 +10,7 @@ import (
 // Three clients move elements in a circle, between keys in the partitions 0, 1 and 2.
 func TestWriterFindsThePartitionsOfAChainOfWaiters(t *testing.T) {
 	var manager locking.Manager
-	manager.Init(4, 0, func() {})
+	manager.Init(4, 0)
 	workerLock := manager.NewWorkerLock()
 	workerLock.Lock()
 	locks, lists := workerLock.NewLocks(), New(&manager, 4)

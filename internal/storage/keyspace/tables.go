@@ -1,0 +1,213 @@
+package keyspace
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+	"unsafe"
+)
+
+// There may be billions of databases, most of them never used. The first few have a table in each partition from the
+// start, which can be prefetched without a lock. Any other is a far database. It has a table only in the partitions in
+// which it has keys, and that table counts as data. Elsewhere, readers get the partition's table none.
+//
+// Work that goes through all tables of a partition names each by an ID. That is the number of its database, or the ID
+// of its column if it is staged.
+
+// preallocatedDBs is the number of the first far database.
+const preallocatedDBs = 64
+
+// farTable is the table of a far database in a partition.
+type farTable struct {
+	db int
+	tb *table
+}
+
+// tableOverhead is about how many bytes a table takes in partition.far, Keyspace.populated, KeyCounts and a Snapshot.
+const tableOverhead = 384
+
+// DB is the database that t works on, or -1 in a Staging.
+func (t *Txn) DB() int {
+	if t.db == stagedDB {
+		return -1
+	}
+	return t.db
+}
+
+// stagedDB is the value of Txn.db in a Staging.
+const stagedDB = math.MaxInt
+
+// Select makes t work on database db.
+func (t *Txn) Select(db int) { t.db = db }
+
+// InUse returns the numbers of the databases that may hold keys, in ascending order.
+func (ks *Keyspace) InUse() []int {
+	dbs := make([]int, len(ks.partitions[0].tables))
+	for i := range dbs {
+		dbs[i] = i
+	}
+	far := ks.populated[allKeys].sorted(nil)
+	first, _ := slices.BinarySearch(far, preallocatedDBs)
+	return append(dbs, far[first:]...)
+}
+
+// findFar returns where a far database is in part.far, or would be.
+func (part *partition) findFar(db int) (i int, found bool) {
+	return slices.BinarySearchFunc(part.far, db, func(f farTable, db int) int { return cmp.Compare(f.db, db) })
+}
+
+// tableOf returns the partition's table of a database, which may be none.
+func (part *partition) tableOf(db int) *table {
+	if db < len(part.tables) {
+		return part.tables[db]
+	}
+	if i, found := part.findFar(db); found {
+		return part.far[i].tb
+	}
+	return part.none
+}
+
+// selected is the partition's table of t's database, which may be none.
+func (part *partition) selected(t *Txn) *table {
+	if t.db == stagedDB {
+		return t.staged.tables[part.index]
+	}
+	return part.tableOf(t.db)
+}
+
+// addTable gives t's database a table in a partition in which it has none.
+func (t *Txn) addTable(part *partition) *table {
+	tb := t.ks.newTable()
+	t.ks.count(tb, true)
+	if t.db == stagedDB {
+		tb.column, t.staged.tables[part.index] = t.staged, tb
+	} else {
+		i, _ := part.findFar(t.db)
+		part.far = slices.Insert(part.far, i, farTable{t.db, tb})
+	}
+	return tb
+}
+
+// count makes tb itself a part of Used, or takes it out.
+func (ks *Keyspace) count(tb *table, counted bool) {
+	if tb.counted == counted {
+		return
+	}
+	tb.counted = counted
+	bytes := int64(unsafe.Sizeof(*tb)) + int64(tb.d.HeaderBytes()) + tableOverhead
+	if !counted {
+		bytes = -bytes
+	}
+	ks.otherUsed.Add(bytes)
+	ks.tableBytes.Add(bytes)
+}
+
+// place makes tb, which may be none, the table of a database in part. The caller takes care of the old one. Only a
+// far database may change while not all partitions are locked.
+func (ks *Keyspace) place(part *partition, db int, tb *table) {
+	isFar := db >= len(part.tables)
+	if isFar && tb != part.none && tb.d.Len() == 0 {
+		ks.drain(part, tb, 0, math.MaxInt)
+		tb = part.none
+	}
+	switch i, found := part.findFar(db); {
+	case !isFar && tb == part.none:
+		part.tables[db] = ks.newTable()
+	case !isFar:
+		part.tables[db] = tb
+	case tb == part.none && found:
+		part.far = slices.Delete(part.far, i, i+1)
+		if len(part.far) < cap(part.far)/4 {
+			part.far = append([]farTable(nil), part.far...)
+		}
+	case found:
+		part.far[i].tb = tb
+	case tb != part.none:
+		part.far = slices.Insert(part.far, i, farTable{db, tb})
+	}
+	if tb != part.none {
+		ks.count(tb, isFar)
+	}
+	ks.noteMoved(part, db)
+}
+
+// emptiedTable is a far database's table that has lost its last key.
+type emptiedTable struct {
+	part *partition
+	db   int
+}
+
+// noteEmptied has t drop the table at l when it unlocks, unless that has keys again.
+func (l *location) noteEmptied(t *Txn) {
+	if l.tb.column == nil && !l.tb.emptied {
+		l.tb.emptied = true
+		t.emptied = append(t.emptied, emptiedTable{l.part, t.db})
+	}
+}
+
+func (t *Txn) dropEmptied() {
+	for _, e := range t.emptied {
+		if tb := e.part.tableOf(e.db); tb.d.Len() == 0 {
+			t.ks.place(e.part, e.db, tb)
+		} else {
+			tb.emptied = false
+		}
+	}
+	t.emptied = nil
+}
+
+// visibleFrom yields the tables of the databases from db on, in ascending order. They must stay meanwhile.
+func (part *partition) visibleFrom(db int) iter.Seq2[int, *table] {
+	return func(yield func(int, *table) bool) {
+		for i := db; i < len(part.tables); i++ {
+			if !yield(i, part.tables[i]) {
+				return
+			}
+		}
+		first, _ := part.findFar(db)
+		for _, f := range part.far[first:] {
+			if !yield(f.db, f.tb) {
+				return
+			}
+		}
+	}
+}
+
+// tablesFrom yields the tables of a locked partition by ascending ID, from id on. Those of the Stagings come last: a
+// replica has to compress and defragment while it loads, because its primary's data may fit in no other way.
+func (ks *Keyspace) tablesFrom(part *partition, id int) iter.Seq2[int, *table] {
+	return func(yield func(int, *table) bool) {
+		for db, tb := range part.visibleFrom(id) {
+			if !yield(db, tb) {
+				return
+			}
+		}
+		staged := ks.staged.Load()
+		first, _ := slices.BinarySearchFunc(staged, id, func(c *column, id int) int { return cmp.Compare(c.id, id) })
+		for _, c := range staged[first:] {
+			if tb := c.tables[part.index]; tb != part.none && !yield(c.id, tb) {
+				return
+			}
+		}
+	}
+}
+
+// nextTable returns the first result of tablesFrom, or a nil table.
+func (ks *Keyspace) nextTable(part *partition, id int) (int, *table) {
+	for id, tb := range ks.tablesFrom(part, id) {
+		return id, tb
+	}
+	return id, nil
+}
+
+// tableAt returns the table of a locked partition that has an ID, or nil.
+func (ks *Keyspace) tableAt(part *partition, id int) *table {
+	if id < len(part.tables) {
+		return part.tables[id]
+	}
+	if next, tb := ks.nextTable(part, id); next == id {
+		return tb
+	}
+	return nil
+}
