@@ -4,23 +4,46 @@ import (
 	"cmp"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory"
 	"sigrun/internal/sys/logs"
 )
 
 // This file is what package server/governor needs to know about clients, and does to them, while memory is short.
 
-// ClientBuffers returns the bytes that clients hold beyond what an idle connection needs. It also has the loops measure
-// their sessions again, so that the next call sees what has grown without a command.
-func (in Inspection) ClientBuffers() (bytes int64) {
-	e := in.worker.engine
-	e.postToAll(func(w *worker) {
+// MeasureClients has the loops measure their sessions, whose buffers can grow without a command. It waits for the
+// loops that are not held up. The caller holds no lock.
+func (e *Engine) MeasureClients() {
+	measured, asked := make(chan struct{}, len(e.loops)), 0
+	measure := func(w *worker) {
 		for _, s := range w.loopSessions().All {
 			if w.turn.owns(s) {
 				s.Measure()
 			}
 		}
-	})
+		measured <- struct{}{}
+	}
+	for _, l := range e.loops {
+		if l.net.Load() != nil {
+			l.post(measure)
+			asked++
+		}
+	}
+	patience := clock.NewTimer(memory.GracePeriod / 10)
+	defer patience.Stop()
+	for range asked {
+		select {
+		case <-measured:
+		case <-patience.C:
+			return
+		}
+	}
+}
+
+// ClientBuffers returns the bytes that clients held beyond what an idle connection needs, when they were last measured.
+func (in Inspection) ClientBuffers() (bytes int64) {
+	e := in.worker.engine
 	e.Sessions.Each(func(s *session.Session) { bytes += int64(s.Usage.Buffers) })
 	return bytes
 }
@@ -29,11 +52,14 @@ func (in Inspection) ClientBuffers() (bytes int64) {
 // Those of the others may go away by themselves, as when a client sends a whole pipeline before it reads.
 const stuckWeight = 10
 
+// closingPriority also gives that weight to the output that a client leaves in its socket. Sockets fill too fast for
+// anybody to count as stuck, and input that waits for the server must not pay for them.
 func closingPriority(s *session.Session) int {
+	size := s.Usage.Buffers + stuckWeight*s.Usage.Untaken
 	if s.Usage.Stuck || !s.LoggedIn() {
-		return stuckWeight * s.Usage.Buffers
+		return stuckWeight * size
 	}
-	return s.Usage.Buffers
+	return size
 }
 
 // CloseLargestClients closes the clients with the largest buffers, until those add up to the given bytes. Unless

@@ -12,10 +12,18 @@ func (s *Server) newGovernor() *governor.Governor {
 	inspector := s.engine.NewInspector()
 	clients := &governor.Borrower{
 		Bytes: func() (bytes int64) {
+			s.engine.MeasureClients()
 			inspector.Inspect(func(in exec.Inspection) { bytes = in.ClientBuffers() })
 			return bytes
 		},
 		Drop: func(bytes int64) { inspector.Inspect(func(in exec.Inspection) { in.CloseLargestClients(bytes) }) },
+	}
+	unattended := &governor.Borrower{
+		Bytes: s.net.Unattended.Bytes,
+		Drop: func(bytes int64) {
+			s.engine.ClientLog.Logf(logs.Warning, "Memory is short. Resetting %d closed or relayed connections "+
+				"whose clients do not read.", s.net.Unattended.Reset(bytes))
+		},
 	}
 	tracking := &governor.Borrower{
 		Bytes: s.ks.TrackingBytes,
@@ -46,7 +54,9 @@ func (s *Server) newGovernor() *governor.Governor {
 	messages := &governor.Borrower{Bytes: s.engine.Sessions.Hub.Undelivered, DrainsWithoutWrites: true}
 	return governor.New(governor.Options{
 		Limiter: s.limiter, State: s.engine.State,
-		Borrowers:       []*governor.Borrower{clients, tracking, replicas, backlog, snapshot, disks, messages},
+		Borrowers: []*governor.Borrower{
+			clients, unattended, tracking, replicas, backlog, snapshot, disks, messages,
+		},
 		CommandsRunning: func() bool { return s.engine.Slow.Running.Load() > 0 },
 		FreezeData:      s.evictor.freeze,
 	})

@@ -73,7 +73,7 @@ func (s *Server) buildStorage() (err error) {
 	}
 	s.host = s.newHost()
 	s.housekeeper.gc = newCollector(s.ks, s.limiter)
-	s.limiter.Measure, s.limiter.Release = (&processMeter{s: s.core}).measure, s.housekeeper.gc.release
+	s.limiter.Measure, s.limiter.Release = (&processMeter{s: s.core}).measure, s.release
 	if err := cmp.Or(s.configureLimiter(), s.tier.configure()); err != nil {
 		return errors.Join(err, s.closeStorage())
 	}
@@ -165,16 +165,18 @@ const netLoops = 1
 // buildNetwork makes the event loops.
 func (s *Server) buildNetwork() (err error) {
 	s.net, err = netio.New(netio.Options{
-		Handler:    s.engine,
-		Driver:     s.opt.Driver,
-		Loops:      s.loops,
-		NetLoops:   netLoops,
-		Clock:      s.opt.Clock,
-		Fixed:      s.opt.Config.Bool(config.IOThreadsAlwaysActive),
-		Space:      s.ks.Space(),
-		Halted:     s.engine.Halted,
-		Limiter:    s.limiter,
-		Handshakes: max(1, s.cpus/2),
+		Handler:        s.engine,
+		Driver:         s.opt.Driver,
+		Loops:          s.loops,
+		NetLoops:       netLoops,
+		Clock:          s.opt.Clock,
+		Fixed:          s.opt.Config.Bool(config.IOThreadsAlwaysActive),
+		Space:          s.ks.Space(),
+		Halted:         s.engine.Halted,
+		Limiter:        s.limiter,
+		PaysForBuffers: s.paysForSockets,
+		MaxConns:       func() int64 { return s.opt.Config.Int(config.MaxClients) },
+		Handshakes:     max(1, s.cpus/2),
 		HandshakeFailed: func(err error, remote, local string) {
 			s.engine.ClientLog.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)",
 				err, remote, local)
@@ -201,7 +203,7 @@ func (s *Server) buildServices() {
 		Local: &s.engine.Local, Keyspace: s.ks, Host: s.host, Event: s.engine.Stats.Event, RoleChanged: s.roleChanged,
 		Limiter: s.limiter,
 		Persist: s.persist,
-		FS:      s.opt.FS,
+		FS:      s.dataFS(),
 		Port:    s.replicationPort,
 		Dialer:  s.creds.replicationDialer(),
 		Fatal:   s.fail,
@@ -224,7 +226,7 @@ func (s *Server) persistOptions() persist.Options {
 	return persist.Options{
 		Keyspace:   s.ks,
 		Config:     s.opt.Config,
-		FS:         s.opt.FS,
+		FS:         s.dataFS(),
 		Feed:       s.feed,
 		Clock:      s.opt.Clock,
 		PID:        os.Getpid(),

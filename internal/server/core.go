@@ -1,6 +1,7 @@
 package server
 
 import (
+	"sync/atomic"
 	"syscall"
 
 	"sigrun/internal/base/clock"
@@ -83,6 +84,9 @@ func (o *Options) setDefaults() {
 // and it never changes afterwards. Parts refer to the core, not to the Server, so their other
 // fields show what they need from each other.
 type core struct {
+	container   atomic.Pointer[container] // as configureLimiter has last read it
+	tmpfsWrites atomic.Int64              // bytes that files on a tmpfs have asked for
+
 	opt     *Options
 	ks      *keyspace.Keyspace
 	feed    *feed.Feed

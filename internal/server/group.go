@@ -68,7 +68,7 @@ func (s *Server) groupOptions() member.Options {
 		Net:           s.net,
 		Persist:       s.persist,
 		Replication:   s.repl,
-		FS:            s.opt.FS,
+		FS:            s.dataFS(),
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
 		Credentials:   s.creds.forMembers,
 		Listen:        s.opt.listenForMembers,

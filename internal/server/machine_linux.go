@@ -24,23 +24,30 @@ func machine() stats.Machine {
 		text := unix.ByteSliceToString
 		m.OS = text(u.Sysname[:]) + " " + text(u.Release[:]) + " " + text(u.Machine[:])
 	}
-	var i unix.Sysinfo_t
-	if unix.Sysinfo(&i) == nil {
-		m.TotalMemory = int64(i.Totalram) * int64(i.Unit)
-	}
-	if limit := cgroup.MemoryLimit(vfs.OS("")); limit > 0 && limit < m.TotalMemory {
-		m.TotalMemory, m.Limited = limit, true
-	}
-	if addressRoom < m.TotalMemory {
-		m.TotalMemory, m.Limited = addressRoom, true
-	}
-	statFile := cgroup.StatFile(vfs.OS(""))
-	m.Charged = func() int64 { return cgroup.Charged(vfs.OS(""), statFile) }
 	m.Free = func() int64 {
 		resident, _ := residentBytes()
-		return min(m.TotalMemory-resident, availableBytes())
+		return min(readContainer().size-resident, availableBytes())
 	}
 	return m
+}
+
+// readContainer asks the system what the process may have now.
+func readContainer() (c container) {
+	var i unix.Sysinfo_t
+	if unix.Sysinfo(&i) == nil {
+		c.size = int64(i.Totalram) * int64(i.Unit)
+	}
+	fs := vfs.OS("")
+	for _, limit := range []int64{cgroup.MemoryLimit(fs), addressRoom} {
+		if limit > 0 && limit < c.size {
+			c.size, c.limited = limit, true
+		}
+	}
+	if c.limited || cgroup.Confined(fs) { // any other group may be shared with a whole machine
+		c.statFile = cgroup.StatFile(fs)
+		c.chargesSockets = cgroup.ChargesSockets(fs, c.statFile)
+	}
+	return c
 }
 
 // availableBytes is how much memory the machine can still provide without swapping, or

@@ -16,3 +16,6 @@ func machine() stats.Machine {
 		CPU: cpuUsages,
 	}
 }
+
+// readContainer knows of no container, nor the size of the machine.
+func readContainer() container { return container{} }

@@ -118,6 +118,15 @@ func (d *diskTier) configure() error {
 	if err := d.check(); err != nil {
 		return err
 	}
+	d.apply()
+	return nil
+}
+
+// apply is configure without the check. A tier that loses its only limit keeps its values, and takes no new ones.
+func (d *diskTier) apply() {
+	if d.store == nil {
+		return
+	}
 	cfg := d.s.opt.Config
 	limit := d.s.dataLimit()
 	// The tier's recency table is sized by this value, so cap an absurd maxmemory at the machine's memory.
@@ -139,14 +148,13 @@ func (d *diskTier) configure() error {
 		MaxSize: max(size, 0), Percent: max(-size, 0), ReadMemory: readMemory,
 		Timeout: time.Duration(cfg.Int(config.TierTimeout)) * time.Millisecond,
 	})
-	return nil
 }
 
 // Values from the tier may take 1/tierReadDivisor of maxmemory until their commands have run. A longer value does not
 // go to the tier.
 const tierReadDivisor = 16
 
-// unlimitedTierMemory takes the place of maxmemory in a test without one.
+// unlimitedTierMemory takes the place of maxmemory while there is none.
 const unlimitedTierMemory = 256 << 20
 
 // beginRestart saves what the next start needs to reuse the disk tier, if the shutdown is clean. The result may be nil.

@@ -28,7 +28,7 @@ var sigrunRows = []row{
 	{"sigrun_scripts_closed", num(func(r *report) int64 { return int64(r.totals.Scripts.Closed) })},
 	{"sigrun_scripts_open", num(func(r *report) int64 { return int64(r.totals.Scripts.Open) })},
 	{"sigrun_script_busy", flag(func(r *report) bool { return r.engine.State.Any(state.Busy | state.Debugging) })},
-	{"sigrun_memory_limited", flag(func(r *report) bool { return r.host.Machine.Limited })},
+	{"sigrun_memory_limited", flag(func(r *report) bool { return r.host.MemoryLimited.Load() })},
 	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
 	{"sigrun_go_live_bytes", num(func(r *report) int64 { return r.mem.Live })},
 	{"sigrun_go_mapped_bytes", num(func(r *report) int64 { return r.mem.Runtime })},

@@ -10,7 +10,8 @@ type Usage struct {
 	Unread  int // input that waits to be parsed
 	Unsent  int // output that waits to be sent
 	Memory  int // everything, including buffers and the transaction
-	Buffers int // the part of Memory that an idle connection would not have; 0 for a replica
+	Buffers int // what an idle connection would not hold, here or in the kernel; for a replica only the latter
+	Untaken int // output in the socket, while that is a part of Buffers
 	shared  int // the part of Memory that other connections may hold too; used_memory does not count it
 	NetIn   uint64
 	NetOut  uint64
@@ -59,21 +60,28 @@ func (s *Session) Measure() {
 		n += s.Wait.Saved.Memory()
 	}
 	s.setMemory(n, shared)
-	if n-c.IdleMemory() > idleSessionBytes && !s.Is(Replica) {
-		s.measureBuffers()
-	}
+	s.measureBuffers()
 }
 
 // measureBuffers sets Usage.Buffers and Usage.Stuck.
 func (s *Session) measureBuffers() {
-	u, now := &s.Usage, clock.Real.Mono()
-	if moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent); moved != u.moved {
+	u := &s.Usage
+	inKernel, undelivered := s.Conn.KernelBuffers()
+	bytes, excused := u.Memory-s.Conn.IdleMemory()+inKernel, u.shared // a stored value or a message exists anyway
+	if s.Is(Replica) {                                                // the rest is a part of the feed
+		bytes, excused = inKernel, 0
+	}
+	if bytes <= idleSessionBytes {
+		return
+	}
+	now := clock.Real.Mono()
+	if moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent+undelivered); moved != u.moved {
 		u.moved, u.movedAt = moved, now
 	}
 	u.Stuck = now.Sub(u.movedAt) >= memory.GracePeriod
-	u.Buffers = u.Memory - s.Conn.IdleMemory() + s.Conn.KernelOutput()
+	u.Buffers, u.Untaken = bytes, undelivered
 	if !u.Stuck {
-		u.Buffers -= u.shared // a stored value or a message, which would be in memory without this client too
+		u.Buffers -= excused
 	}
 }
 
@@ -90,5 +98,5 @@ func (s *Session) setMemory(memory, shared int) {
 	h := s.registry.Host
 	h.Clients.Add(int64(memory - s.Usage.Memory))
 	h.Shared.Add(int64(shared - s.Usage.shared))
-	s.Usage.Memory, s.Usage.shared, s.Usage.Buffers = memory, shared, 0
+	s.Usage.Memory, s.Usage.shared, s.Usage.Buffers, s.Usage.Untaken = memory, shared, 0, 0
 }

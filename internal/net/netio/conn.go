@@ -32,6 +32,7 @@ const (
 	isGuarded                // this turn's output needs the default barrier; see Server.SetGuard
 	isExempt                 // this turn's output needs no barrier, unless isGuarded is set too
 	isInheriting             // the socket inherited the listener's keep-alive options
+	isSparing                // the socket takes little more than it can send; see epollLoop.spare
 	isMedium                 // the last unfinished request had mediumMin to mediumMax bytes
 )
 

@@ -49,6 +49,7 @@
 // Each of these is explained at the head of its file or package:
 //
 //	barrier.go, holds.go   output that waits until a write is safe
+//	buffers_linux.go       the kernel's buffers, where they count as the server's memory
 //	handover.go            a slow Tick gives its loop to another goroutine
 //	inbox.go               messages from other goroutines, and waking a loop
 //	move_linux.go          connections move between loops, when package balance says so

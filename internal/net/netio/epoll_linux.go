@@ -182,6 +182,9 @@ func (e *epollLoop) betweenTurns() {
 	e.iov = [iovMax]unix.Iovec{} // old entries would keep sent buffers from being collected
 	e.lowWaters.clear(e.l)
 	e.lingering.expire(now)
+	if e.l.Index == 0 {
+		e.l.srv.Unattended.tidy()
+	}
 	e.l.cron()
 	if e.bal != nil {
 		e.bal.tick(now)
@@ -284,15 +287,14 @@ func eventsOf(c *Conn) uint32 {
 func (e *epollLoop) hangUp(c *Conn) {
 	notified := c.tls != nil && e.sendCloseNotify(c)
 	graceful := c.is(isFlushing) && (c.failed == nil || c.failed == io.EOF)
+	if e.keepUndelivered(c, graceful || c.failed == io.EOF) {
+		return
+	}
 	awaitsReset := notified && c.peer.origin != nil && c.peer.origin.Resets && (graceful || c.failed == io.EOF)
 	if graceful || awaitsReset {
 		c.setLowWater(0)
 		e.lingering.add(e, c.fd, awaitsReset)
 		return
-	}
-	if c.Stalled() && e.l.srv.opts.Limiter.Short() {
-		// After a plain close, the container would go on paying for the output that the peer does not take.
-		_ = unix.SetsockoptLinger(int(c.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 	}
 	// Without a time to linger this does not block, so Go's scheduler need not know. An error changes nothing now.
 	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(c.fd), 0, 0)

@@ -4,7 +4,9 @@ package netio
 
 import (
 	"crypto/tls"
+	"net"
 	"net/netip"
+	"sync/atomic"
 )
 
 const defaultDriver = DriverNet
@@ -27,8 +29,25 @@ func (adoption) toEpollLoop(rawSocket, netip.AddrPort) error { return ErrNoEpoll
 
 func localAddr(int) string { return "" }
 
-// KernelOutput is always 0 in this build.
-func (*Conn) KernelOutput() int { return 0 }
+// KernelBuffers is always 0 in this build.
+func (*Conn) KernelBuffers() (held, undelivered int) { return 0, 0 }
+
+// Unattended is always empty in this build.
+type Unattended struct {
+	srv     *Server
+	relayed atomic.Uint64
+}
+
+// Watch does nothing.
+func (*Unattended) Watch(_, _ net.Conn) {}
+
+// Bytes returns 0.
+func (*Unattended) Bytes() int64 { return 0 }
+
+// Reset does nothing.
+func (*Unattended) Reset(int64) int { return 0 }
+
+func (*Unattended) tidy() {}
 
 // secure does not exist in this build: the net driver's connections are tls.Conns.
 type secure struct{}

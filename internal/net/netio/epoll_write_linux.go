@@ -5,8 +5,6 @@ package netio
 import (
 	"unsafe"
 
-	"sigrun/internal/sys/sockets"
-
 	"golang.org/x/sys/unix"
 )
 
@@ -14,6 +12,7 @@ import (
 // it without copying.
 func (e *epollLoop) flush(c *Conn) {
 	l := e.l
+	e.spare(c)
 	if c.tls != nil {
 		e.flushTLS(c)
 		return
@@ -42,6 +41,7 @@ func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 	if c.tls != nil {
 		return 0 // encrypting this much must wait until the partition is unlocked
 	}
+	e.spare(c)
 	for done < len(b) && done < turnMost {
 		iovs, before := e.gather(c, writeMost)
 		if iovs > iovMax-2 || before == writeMost {
@@ -169,7 +169,9 @@ func (e *epollLoop) watchWritable(c *Conn, wait bool) {
 
 func (e *epollLoop) sent(k int) {
 	out := &e.l.counts.bytesOut
-	out.Store(out.Load() + uint64(k))
+	total := out.Load() + uint64(k)
+	out.Store(total)
+	e.l.srv.wrote(total, k)
 }
 
 // writeRaw writes without blocking, in pieces of writeMost. full reports that the socket took less
@@ -217,12 +219,4 @@ func (e *epollLoop) writev(c *Conn, iovs int) (n int, full bool, err error) {
 			return int(k), false, nil
 		}
 	}
-}
-
-// KernelOutput returns how many bytes of output wait in the socket of a stalled connection, or 0 for any other.
-func (c *Conn) KernelOutput() int {
-	if !c.Stalled() {
-		return 0
-	}
-	return sockets.Unsent(int(c.fd))
 }

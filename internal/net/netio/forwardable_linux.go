@@ -40,6 +40,9 @@ type forwardable struct {
 	mayRead bool  // the loop allows one read for each event, so none is spent on an empty socket
 	end     error // sticky read error; the kernel reports a reset only once
 
+	watcher  *Unattended // nil before Unattended.Watch
+	swapping sync.Mutex  // held to change Conn and fd, and by control
+
 	mu     sync.Mutex // guards unsent: off the loop, the reading goroutine may write a TLS alert
 	unsent []byte
 }
@@ -71,6 +74,8 @@ func (s *forwardable) leavePoller() bool {
 	if err != nil {
 		return false
 	}
+	s.swapping.Lock()
+	defer s.swapping.Unlock()
 	_ = s.Conn.Close() // the duplicate keeps the socket open
 	s.fd = fd
 	return true
@@ -79,6 +84,8 @@ func (s *forwardable) leavePoller() bool {
 // rejoinPoller returns the socket to Go's poller after leavePoller. It cannot fail, because unlike net.FileConn it
 // needs no extra descriptor.
 func (s *forwardable) rejoinPoller() {
+	s.swapping.Lock()
+	defer s.swapping.Unlock()
 	s.Conn, s.fd = fileConn{os.NewFile(uintptr(s.fd), "socket"), s.LocalAddr(), s.RemoteAddr()}, -1
 }
 
@@ -101,6 +108,9 @@ func (s *forwardable) Read(b []byte) (n int, err error) {
 
 // Write implements net.Conn.
 func (s *forwardable) Write(b []byte) (int, error) {
+	if u := s.watcher; u != nil {
+		u.srv.wrote(u.relayed.Add(uint64(len(b))), len(b))
+	}
 	if s.fd >= 0 {
 		s.sendOrKeep(b)
 		return len(b), nil
@@ -130,6 +140,14 @@ func (s *forwardable) sendOrKeep(b []byte) {
 	s.unsent = append(s.unsent, b[sent:]...)
 }
 
+// Close implements net.Conn.
+func (s *forwardable) Close() error {
+	if s.watcher != nil {
+		s.watcher.forget(s)
+	}
+	return s.Conn.Close()
+}
+
 // CloseWrite ends the sending side.
 func (s *forwardable) CloseWrite() error {
 	return s.control(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
@@ -144,7 +162,13 @@ func (s *forwardable) SetLinger(seconds int) error {
 	return s.control(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &linger) })
 }
 
+// control calls f with the descriptor, unless that is closed. Any goroutine may call it.
 func (s *forwardable) control(f func(fd int) error) error {
+	s.swapping.Lock()
+	defer s.swapping.Unlock()
+	if s.fd >= 0 {
+		return f(s.fd)
+	}
 	raw, err := s.Conn.(rawSocket).SyscallConn()
 	if err != nil {
 		return err

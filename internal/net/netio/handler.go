@@ -67,6 +67,10 @@ type Options struct {
 	// Limiter, if set, is polled before each read and after each turn. While it enforces a limit, large requests take
 	// turns (see package readlimit). While memory is short, paused connections are not read, and see Loop.Crowded.
 	Limiter *memory.Limiter
+	// PaysForBuffers, if set, reports whether the kernel's buffers of the sockets count against the Limiter's limit;
+	// see buffers_linux.go. MaxConns must then return how many connections the process has descriptors for.
+	PaysForBuffers func() bool
+	MaxConns       func() int64
 	// Halted, if set, reports whether the handler consumes no input for the moment. The epoll driver then leaves the
 	// input in the sockets. Output, messages and Cron go on. All loops call Halted.
 	Halted func() bool
@@ -117,6 +121,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Limiter == nil {
 		o.Limiter = &memory.Limiter{}
+	}
+	if o.PaysForBuffers == nil {
+		o.PaysForBuffers = func() bool { return false }
 	}
 	if o.Halted == nil {
 		o.Halted = func() bool { return false }

@@ -10,6 +10,20 @@ const (
 // KernelMemory estimates the bytes that the kernel needs for the sockets of s, without their buffers.
 func (s *Server) KernelMemory() int64 { return s.conns.Load() * socketMemory }
 
+// PaidOutput returns a count of the bytes written to sockets, or 0 unless Options.PaysForBuffers.
+func (s *Server) PaidOutput() (bytes int64) {
+	if s.opts.PaysForBuffers() {
+		bytes = int64(s.Unattended.relayed.Load())
+		for _, l := range s.loops {
+			bytes += int64(l.counts.bytesOut.Load())
+		}
+	}
+	return bytes
+}
+
+// buffersMatter reports whether memory is short, and the kernel's buffers are a part of it.
+func (s *Server) buffersMatter() bool { return s.opts.Limiter.Short() && s.opts.PaysForBuffers() }
+
 // Crowded reports whether a new connection should be refused: memory is short, and the connections as such take more
 // than a reserve. So an operator can still connect during a shortage with any other cause.
 func (l *Loop) Crowded() bool {

@@ -16,6 +16,9 @@ import (
 
 // Server owns loops and listeners.
 type Server struct {
+	// Unattended has the sockets that hold memory, and are no connection of a loop.
+	Unattended Unattended
+
 	handler Handler
 	opts    Options
 
@@ -50,6 +53,7 @@ func New(o Options) (*Server, error) {
 		return nil, errors.New("netio: Options.Handler is required")
 	}
 	s := &Server{handler: o.Handler, opts: o, done: make(chan struct{})}
+	s.Unattended.srv = s
 	s.shakes = handshake.NewLimiter(o.Clock, o.Handshakes)
 	s.barriers.clk = o.Clock
 	s.barriers.lease.until.Store(NoLease)
@@ -168,6 +172,7 @@ func (s *Server) Close() error {
 		l.arena.Close(l.Out)
 		l.Out = nil
 	}
+	s.Unattended.tidy()
 	bigbuf.Purge()
 	return nil
 }

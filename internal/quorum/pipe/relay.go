@@ -43,6 +43,7 @@ type relay struct {
 // goroutine, because handshakes have made the caller's stack large.
 func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *leadership) {
 	setResetOnClose(leader, false) // the requests of a client that leaves must still arrive
+	r.opts.Net.Unattended.Watch(client, leader)
 	r.tasks.Go(func() {
 		r.forwarder.Forward(t.ctx, client, leader, func() bool { return !t.over.Load() })
 		r.startGoroutines(&relay{client: client, leader: leader, leadership: t, lingerTime: r.lingerTime})

@@ -55,7 +55,11 @@ func newDriver(o Options) *driver {
 		Options: o,
 		role:    &role.Role{Config: cfg, State: o.State, Local: o.Local, Changed: o.RoleChanged},
 		disk: spool.Disk{
-			FS:    o.FS,
+			FS: o.FS,
+			Short: func() bool {
+				o.Limiter.Poll()
+				return o.Limiter.Short()
+			},
 			Dir:   func() string { return cfg.String(config.Dir) },
 			Limit: func() int64 { return cfg.Int(config.ReplSpillLimit) },
 		},

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/spool"
 )
 
 // replicaConn is a connection from a replica. It implements session.Link. All output goes through
@@ -80,6 +81,12 @@ func (p *replicaConn) offer(b []byte) (taken int) {
 		room = queuedWhenFull
 	}
 	p.count(taken)
+	if len(b)-taken > spool.ChunkSize {
+		p.d.Limiter.Poll() // one turn may make such a copy for each replica
+	}
+	if p.d.Limiter.Short() {
+		room = min(room, spool.ChunkSize)
+	}
 	queued := min(len(b)-taken, max(room-c.Pending(), 0))
 	p.write(b[taken : taken+queued])
 	return taken + queued

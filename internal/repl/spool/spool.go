@@ -39,9 +39,13 @@ type Disk struct {
 	FS    vfs.FS
 	Dir   func() string
 	Limit func() int64 // bytes
+	// Short, unless nil, reports whether memory is short. A spool then adds no buffer to its first.
+	Short func() bool
 
 	used, memory atomic.Int64
 }
+
+func (d *Disk) isShort() bool { return d.Short != nil && d.Short() }
 
 // Used is the size of all files, in bytes.
 func (d *Disk) Used() int64 { return d.used.Load() }
@@ -93,7 +97,7 @@ func (s *Spool) Push(b []byte) (err error) {
 	case n > 0:
 		c.data = append(s.spare[n-1][:0], b...)
 		s.spare = s.spare[:n-1]
-	case s.buffers < memoryChunks:
+	case s.buffers == 0, s.buffers < memoryChunks && !s.file.disk.isShort():
 		s.buffers++
 		s.file.disk.memory.Add(ChunkSize)
 		c.data = append(make([]byte, 0, ChunkSize), b...)

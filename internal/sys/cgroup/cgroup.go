@@ -1,7 +1,7 @@
 // Package cgroup reads the memory and CPU limits of the process's Linux control groups,
 // in version 1 or 2.
 //
-//	version 2   /sys/fs/cgroup/PATH/memory.max
+//	version 2   /sys/fs/cgroup/PATH/memory.max and memory.high
 //	            /sys/fs/cgroup/PATH/cpu.max
 //	version 1   /sys/fs/cgroup/memory/PATH/memory.limit_in_bytes
 //	            /sys/fs/cgroup/cpu/PATH/cpu.cfs_quota_us and cpu.cfs_period_us
@@ -27,21 +27,35 @@ const (
 	mount = "/sys/fs/cgroup"
 )
 
-// MemoryLimit is the limit of memory in bytes; 0 if there is none, or none can be
-// known.
+// MemoryLimit is the limit of memory in bytes; 0 if there is none, or none can be known. memory.high kills nobody, but
+// a process without swap all but stands still above it.
 func MemoryLimit(fs vfs.FS) int64 {
 	least := int64(math.MaxInt64)
 	for _, dir := range folders(fs, "memory") {
-		for _, name := range []string{"memory.max", "memory.limit_in_bytes"} {
+		for _, name := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
 			if n := numbers(fs, dir, name); len(n) > 0 && n[0] > 0 {
 				least = min(least, n[0])
 			}
 		}
 	}
+	// Version 1 also tells the limit of ancestors that the container cannot see.
+	if n := fields(fs, StatFile(fs), "hierarchical_memory_limit")[0]; n > 0 {
+		least = min(least, n)
+	}
 	if least >= unlimited {
 		return 0
 	}
 	return least
+}
+
+// Readable reports whether the files can be read at all. A process that is out of descriptors sees no limit.
+func Readable(fs vfs.FS) bool { return folders(fs, "memory") != nil }
+
+// Confined reports whether the process sees only a part of a tree of version 2, as in a container. The limits of the
+// groups above cannot be known then.
+func Confined(fs vfs.FS) bool {
+	_, err := fs.Stat(path.Join(mount, "memory.max")) // the real root has no such file
+	return err == nil
 }
 
 // StatFile returns the path of memory.stat in the innermost group that has one, or "".
@@ -54,17 +68,31 @@ func StatFile(fs vfs.FS) string {
 	return ""
 }
 
+// ChargesSockets reports whether the buffers of sockets count against a group's limit, as they do in version 2.
+// statFile is the result of StatFile.
+func ChargesSockets(fs vfs.FS, statFile string) bool {
+	_, err := fs.Stat(path.Join(path.Dir(statFile), "memory.max"))
+	return statFile != "" && err == nil
+}
+
 // Charged returns the bytes that count against a group's limit, belong to no process and cannot be reclaimed: the
-// buffers of sockets, which only version 2 charges, and files on a tmpfs. statFile is the result of StatFile.
-func Charged(fs vfs.FS, statFile string) (bytes int64) {
-	text, _ := vfs.ReadFile(fs, statFile) // an unreadable file has no lines
+// buffers of sockets, and files on a tmpfs. statFile is the result of StatFile.
+func Charged(fs vfs.FS, statFile string) int64 {
+	bytes := fields(fs, statFile, "sock", "shmem")
+	return bytes[0] + bytes[1]
+}
+
+// fields returns numbers from a file of "name number" lines, and 0 for each that it lacks.
+func fields(fs vfs.FS, file string, names ...string) []int64 {
+	values := make([]int64, len(names))
+	text, _ := vfs.ReadFile(fs, file) // an unreadable file has no lines
 	for line := range strings.Lines(string(text)) {
-		if name, value, _ := strings.Cut(strings.TrimSpace(line), " "); name == "sock" || name == "shmem" {
-			n, _ := num.ParseInt([]byte(value))
-			bytes += n
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if i := slices.Index(names, name); i >= 0 {
+			values[i], _ = num.ParseInt([]byte(value))
 		}
 	}
-	return bytes
+	return values
 }
 
 // unlimited is the threshold from which a limit counts as none. For "no limit", cgroup v1 reports MaxInt64 rounded down

@@ -65,6 +65,13 @@ func TestMemoryLimit(t *testing.T) {
 			"upwards out of the tree",
 			map[string]string{self: "0::/../../x\n", "/sys/memory.max": "1\n", mount + "/memory.max": "4096\n"}, 4096,
 		},
+		{"version 2, a lower memory.high", map[string]string{
+			self: "0::/a\n", mount + "/a/memory.max": "8192\n", mount + "/memory.high": "4096\n",
+		}, 4096},
+		{"version 1, a hidden ancestor", map[string]string{
+			self: "4:memory:/ecs/task/1234\n", v1 + "/memory.limit_in_bytes": "9223372036854771712\n",
+			v1 + "/memory.stat": "rss 1\nhierarchical_memory_limit 4096\n",
+		}, 4096},
 		{"rubbish", map[string]string{self: "x\n0\n0:\n::\n", mount + "/memory.max": "-5\n"}, 0},
 	} {
 		if got := MemoryLimit(files(t, c.files)); got != c.want {

@@ -70,3 +70,13 @@ func (o osFS) Available(dir string) int64 {
 	}
 	return int64(min(st.Bavail*uint64(st.Frsize), Unlimited))
 }
+
+// isInMemory reports whether f has no disk behind it.
+func isInMemory(f File) bool {
+	var st unix.Statfs_t
+	real, ok := f.(osFile)
+	if !ok || control(real.File, "fstatfs", func(fd int) error { return unix.Fstatfs(fd, &st) }) != nil {
+		return false
+	}
+	return st.Type == unix.TMPFS_MAGIC
+}

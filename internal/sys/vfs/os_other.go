@@ -14,3 +14,5 @@ func DropCache(File, int64, int64) {}
 func syncData(f *os.File) error { return f.Sync() }
 
 func (osFS) Available(string) int64 { return Unlimited }
+
+func isInMemory(File) bool { return false }

@@ -26,20 +26,19 @@ type Host struct {
 	Knobs      Knobs
 	Delays     LatencyMonitor
 	Scripts    Scripts
+
+	TotalMemory   atomic.Int64 // bytes of RAM, or the container's limit if that is lower; 0 if unknown
+	MemoryLimited atomic.Bool  // TotalMemory is a limit
 }
 
 // Machine answers questions about the system and about the process as the system sees
 // it. Unavailable values are 0.
 type Machine struct {
-	OS          string        // name, release and architecture
-	TotalMemory int64         // bytes of RAM, or the process's memory limit if that is lower
-	Limited     bool          // TotalMemory is a limit
-	CPU         func() Usages // time that the process has run
+	OS  string        // name, release and architecture
+	CPU func() Usages // time that the process has run
 
 	// RSS returns the resident set size in bytes, and the part of it that files back.
 	RSS func() (all, ofFiles int64)
-	// Charged returns the bytes that the container pays for besides its processes. It is needed only if Limited is set.
-	Charged func() int64
 	// Free is how many more bytes of memory the process can use. Nil where that is unknown.
 	Free func() int64
 	// Thread is how long a thread has run, in microseconds, and whether that is
