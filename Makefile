@@ -94,7 +94,7 @@ race: ## test the core under the race detector; needs a C compiler
 	@$(call go_test,CGO_ENABLED=1,-race -short $(or $(PKGS),$(CORE)))
 
 # The parts of test-all. The special builds repeat the tests that need only Go, or with SIGRUN_TESTS=all the others too.
-PARTS ?= plain invariants portable cold compressed race arm removal packages
+PARTS ?= plain invariants portable cold compressed race arm cgroup2 removal packages
 part.plain      = $(call go_test,$(ALL) $(WORKSPACE),$(EVERY) $(CLIENTS))
 part.invariants = $(call go_test,,-tags invariants ./test/e2e/replication ./internal/...)
 part.portable   = $(call go_test,,-tags portable ./test/smoke ./test/compat ./test/e2e/replication \
@@ -107,6 +107,8 @@ part.race       = $(call go_test,CGO_ENABLED=1 $(WORKSPACE),-race $(CONCURRENT))
 part.arm        = $(call go_test,$(BUILT),-tags qemu ./test/arm) && \
 	$(call go_test,test/arm/emulate,-short -run 'Scripts$$' ./test/compat ./test/smoke ./internal/module/...cmd) && \
 	$(call go_test,GOARCH=arm64,-short -exec qemu-aarch64-static $(ASSEMBLY) ./internal/base/num ./internal/datatype/geo)
+part.cgroup2    = $(call go_test,$(BUILT),-exec '"$(CURDIR)/test/robustness/container/vm"' \
+	-run '^Test(Sockets|Limits|Tmpfs|KillIsNoticed)$$' ./test/robustness/container)
 part.removal    = test/remove-modules $(THEN)
 part.packages   = packaging/test/install-tools && go vet -C packaging -tags kubernetes ./... && \
 	go run ./test/report go test -C packaging -json -count=1 -timeout 30m ./... $(TESTFLAGS)

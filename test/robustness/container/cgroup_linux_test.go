@@ -21,6 +21,7 @@ import (
 const (
 	cgroupMount  = "/sys/fs/cgroup"
 	cgroupPrefix = "sigrun-test-" // followed by the process ID of the test
+	noVersion2   = "needs cgroup v2, which `make test-all PARTS=cgroup2` has"
 )
 
 // cgroup is the folder of a memory cgroup.
@@ -40,6 +41,15 @@ func needCgroups(t *testing.T) {
 	testkit.NoError(t, unix.Statfs(os.TempDir(), &disk))
 	if disk.Type == unix.TMPFS_MAGIC {
 		testkit.NotRun(t, errors.New("files in a tmpfs count as the server's memory: set TMPDIR to a folder on a disk"))
+	}
+}
+
+// needVersion2 skips a test of what version 1 does not have.
+func needVersion2(t *testing.T) {
+	t.Helper()
+	needCgroups(t)
+	if !newCgroup(t, 256*mb).isV2() {
+		t.Skip(noVersion2)
 	}
 }
 
@@ -105,6 +115,13 @@ func findParent() (cgroup, error) {
 	return "", fmt.Errorf("no cgroup from %s upwards passes the memory controller on", unified)
 }
 
+// cgroupOf returns the cgroup of a process, in version 2.
+func cgroupOf(t testing.TB, pid int) cgroup {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	testkit.NoError(t, err)
+	return cgroup(cgroupMount + strings.TrimPrefix(strings.TrimSpace(string(text)), "0::"))
+}
+
 // removeOrphans removes the cgroups that an interrupted run of this suite has left behind.
 func (g cgroup) removeOrphans() {
 	dirs, _ := filepath.Glob(g.file(cgroupPrefix + "*")) // the pattern is valid
@@ -132,6 +149,15 @@ func (g cgroup) setLimit(limit int) error {
 		return err
 	}
 	return errors.New("the machine has swap, and the kernel cannot limit it")
+}
+
+// removeLimit undoes setLimit.
+func (g cgroup) removeLimit() error {
+	if g.isV2() {
+		return os.WriteFile(g.file("memory.max"), []byte("max"), 0o644)
+	}
+	_ = g.write("memory.memsw.limit_in_bytes", -1) // the file may not exist
+	return g.write("memory.limit_in_bytes", -1)
 }
 
 // confine returns k with its process in the cgroup from the first instruction on.

@@ -17,6 +17,9 @@
 // TestRestart and TestStartWithTooMuchData cover the start. TestKillIsNoticed is the control: a server that believes in
 // a higher limit must be killed, and its cell must fail.
 //
+// TestSockets has clients that leave their bytes in the kernel, TestLimits a limit that comes or goes, TestTmpfs files
+// that count as memory, and TestDatabases very many databases. The script vm runs tests on version 2.
+//
 // With -v a cell logs its peak, the server's own accounts just before that peak, and what was refused. The flags -limit
 // and -share choose another size:
 //
