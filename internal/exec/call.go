@@ -138,6 +138,9 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		}
 	}
 	c.Outcome.Result = c.Tx.TakeResult()
+	if c.Batch != nil {
+		c.Batch.Add(int(c.Outcome.Decoded)) // a change may have left a value that cannot be compressed again
+	}
 	if tiered {
 		c.Tx.Cold().Want(wantedValues)
 	}

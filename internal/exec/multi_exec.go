@@ -229,7 +229,7 @@ func (x *multiExecutor) noteUnseen(keys []keyspace.Key) {
 func (x *multiExecutor) handlerFor(c *command.Ctx) command.Handler {
 	isUnseen := func(k keyspace.Key) bool { return x.unseen[k.Hash] }
 	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) && slices.ContainsFunc(c.Keys, isUnseen) ||
-		c.Spec.Is(command.DenyOOM) && command.CheckRoom(c, argumentBytes(c.Argv)) != nil {
+		c.Spec.Any(command.DenyOOM|command.MayAddData) && command.CheckRoom(c, argumentBytes(c.Argv)) != nil {
 		return func(*command.Ctx) error { return budget.ErrMemory }
 	}
 	return c.Spec.Run

@@ -20,7 +20,7 @@ func TestCompressedData(t *testing.T) {
 		cell{"hashes-in-turn", hashes.inTurn}, cell{"hashes-at-once", hashes.atOnce},
 		cell{"lists-at-once", longLists.atOnce}, cell{"streams-at-once", shortStreams.atOnce},
 		cell{"bitmaps-in-turn", bitmaps.inTurn}, cell{"growing-lists-at-once", growingLists.atOnce},
-		cell{"script-in-group", scriptInGroup},
+		cell{"script-in-group", scriptInGroup}, cell{"expiring-fields", expiringFields},
 	))
 }
 
@@ -145,6 +145,22 @@ func (s *server) expectRestart(f format, keys int) {
 	if got := s.count(); got != keys {
 		s.tr.Errorf("%d of %d keys are left", got, keys)
 	}
+}
+
+// expiringFields makes hashes plain for good, with a command that maxmemory does not stop.
+func expiringFields(tr *trial) {
+	sh := shape{hashes.values, hashes.create, func(n int) [][]string {
+		return [][]string{{"HEXPIRE", keyOf(n), "99999", "FIELDS", "1", strconv.Itoa(100 * n)}}
+	}}
+	s := tr.start(aof.setting)
+	mustWrite(s.ordinary, tr, sh.values, sh.create)
+	s.ordinary.MustDo("MULTI")
+	mustWrite(s.ordinary, tr, sh.values, sh.edits)
+	if replies := s.ordinary.MustDo("EXEC").Elems; replies[0].IsError() || replies[len(replies)-1].Cause() != "OOM" {
+		tr.Errorf("the replies go from %v to %v, want success and then OOM", replies[0], replies[len(replies)-1])
+	}
+	s.expectRestart(aof, sh.values)
+	s.expectRestart(rdb, sh.values)
 }
 
 func scriptInGroup(tr *trial) {
