@@ -148,7 +148,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		}
 		switch {
 		case err == errHeld:
-			if e.Limiter.Exhausted() && e.Keyspace.Used() > e.Limiter.Capacity() {
+			if e.Limiter.ExhaustedBy(e.Keyspace.Used()) {
 				e.ClientLog.Logf(logs.Warning, "Memory is short. This replica applies no writes until it has "+
 					"room again. Give it as much memory as its primary.")
 			}

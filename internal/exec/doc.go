@@ -58,7 +58,7 @@
 //  1. Admission. Pause, during CLIENT PAUSE, a failover, a shutdown and the like. SlowCommand, if a slow command has
 //     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
 //     disk tier makes room. Every EVAL waits for memory like a write, but a write that cannot add data, such as DEL,
-//     does not. While memory is short (package server/governor): Memory, for any write while earlier ones wait for a
+//     does not. While memory is short (memory.Governor): Memory, for any write while earlier ones wait for a
 //     disk, and Output, for any command of a client that has unsent replies.
 //  2. Before the locks. Fairness, if the command may use keys, may be slow, and an older request has to come first.
 //     Only a command with the flag Fast or ConstantTime and few arguments is sure not to be slow.

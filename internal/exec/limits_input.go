@@ -46,14 +46,7 @@ func (cl *clientLimits) closeForInput(s *session.Session) {
 
 // hasRoom reports whether s may complete the request of which unread bytes have arrived.
 func (cl *clientLimits) hasRoom(s *session.Session, unread int) bool {
-	limiter, size := cl.w.engine.Limiter, s.Input.Parser.Want()
-	switch {
-	case unread <= smallReply && s.LoggedIn():
-		return true
-	case limiter.Critical(): // many requests can arrive faster than the governor closes their clients
-		return unread == 0
-	}
-	return int64(size) <= limiter.Negligible() || limiter.Fits(int64(size-unread))
+	return unread <= smallReply && s.LoggedIn() || cl.w.engine.Limiter.FitsRequest(s.Input.Parser.Want(), unread)
 }
 
 // nextCheck is how many bytes of input s should have when it is parsed again. That may
@@ -69,8 +62,8 @@ func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
 	if MaxClientMemory(cl.w.engine.Config) > 0 {
 		want = min(want, unread+largeInput)
 	}
-	if limiter := cl.w.engine.Limiter; limiter.Limit() > 0 {
-		want = min(want, unread+int(limiter.Negligible()))
+	if step := cl.w.engine.Limiter.Step(); step > 0 {
+		want = min(want, unread+int(step))
 	}
 	return want
 }

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// This file is what package server/governor needs to know about clients, and does to them, while memory is short.
+// This file is what memory.Governor needs to know about clients, and does to them, while memory is short.
 
 // MeasureClients has the loops measure their sessions, whose buffers can grow without a command. It waits for the
 // loops that are not held up. The caller holds no lock.
@@ -78,7 +78,7 @@ func (in Inspection) CloseLargestClients(bytes int64) {
 	slices.SortFunc(all, func(a, b *session.Session) int { return cmp.Compare(closingPriority(b), closingPriority(a)) })
 	for _, s := range all {
 		mayFinish := !s.Usage.Stuck && !exhausted
-		if bytes <= 0 || remaining < limiter.Negligible() || mayFinish {
+		if bytes <= 0 || !limiter.Matters(remaining) || mayFinish {
 			return
 		}
 		bytes -= int64(s.Usage.Buffers)

@@ -26,7 +26,8 @@ type Limiter struct {
 	// set, it may block for a garbage collection. It must not take a worker lock.
 	Release func(missing int64, collect bool)
 	// Tightened, unless nil, is called when memory becomes short or exhausted, and again while it keeps growing from
-	// there. urgent says that it is exhausted, and has grown by more than Negligible. It must not block or measure.
+	// there. urgent says that it is exhausted, and has grown by more than a negligible amount. It must not block or
+	// measure.
 	Tightened func(urgent bool)
 
 	limit    atomic.Int64
@@ -70,15 +71,15 @@ func (l *Limiter) Size() int64 { return l.limit.Load() }
 // Reserve returns the unit of the picture above.
 func (l *Limiter) Reserve() int64 { return reserveOf(l.Size()) }
 
-// Negligible returns the size below which a buffer or a queue is not to blame for a shortage.
-func (l *Limiter) Negligible() int64 { return negligibleOf(l.Size()) }
+// negligible returns the size below which a buffer or a queue is not to blame for a shortage.
+func (l *Limiter) negligible() int64 { return negligibleOf(l.Size()) }
 
-// Capacity returns the most data that the limit allows, or 0 if no limit is enforced.
-func (l *Limiter) Capacity() int64 { return capacityOf(l.Limit()) }
+// capacity returns the most data that the limit allows, or 0 if no limit is enforced.
+func (l *Limiter) capacity() int64 { return capacityOf(l.Limit()) }
 
-// DataLimit returns the setting maxMemory, or the Capacity if that is less. It is 0 if there is neither.
+// DataLimit returns the setting maxMemory, or the capacity if that is less. It is 0 if there is neither.
 func (l *Limiter) DataLimit(maxMemory uint64) int64 {
-	limit, capacity := int64(min(maxMemory, Unlimited)), l.Capacity()
+	limit, capacity := int64(min(maxMemory, Unlimited)), l.capacity()
 	if limit == 0 || capacity == 0 {
 		return max(limit, capacity)
 	}
@@ -132,7 +133,7 @@ func (l *Limiter) Refresh() int64 {
 	l.room.Store(room)
 	l.due.Store(clock.Real.Mono().Add(max(time.Duration((room-reserve)/fastestGrowth), minInterval)))
 	urgent := room < l.alarm
-	if next := min(room-l.Negligible(), 0); urgent || next > l.alarm {
+	if next := min(room-l.negligible(), 0); urgent || next > l.alarm {
 		l.alarm = next
 	}
 	before := l.level.Swap(level)
@@ -142,10 +143,10 @@ func (l *Limiter) Refresh() int64 {
 	return room
 }
 
-// Reclaim measures the room. If that is less than wanted, it first has unused memory released, which may take as long
+// reclaim measures the room. If that is less than wanted, it first has unused memory released, which may take as long
 // as a garbage collection. But it does not repeat a recent collection unless memory has been allocated since, or every
 // refused request would cost one.
-func (l *Limiter) Reclaim(wanted int64) int64 {
+func (l *Limiter) reclaim(wanted int64) int64 {
 	if room := l.Refresh(); room >= wanted || l.Release == nil {
 		return room
 	}
@@ -155,7 +156,7 @@ func (l *Limiter) Reclaim(wanted int64) int64 {
 	if room >= wanted { // another goroutine has released enough meanwhile
 		return room
 	}
-	collect := clock.Real.Mono() >= l.pausedUntil || l.roomAfterCollection-room >= l.Negligible()
+	collect := clock.Real.Mono() >= l.pausedUntil || l.roomAfterCollection-room >= l.negligible()
 	l.Release(wanted-room, collect)
 	room = l.Refresh()
 	if collect {
@@ -167,45 +168,8 @@ func (l *Limiter) Reclaim(wanted int64) int64 {
 // collectionPause is how long a collection counts as recent.
 const collectionPause = 100 * time.Millisecond
 
-// Available is like Reclaim, but returns how much of the room one allocation may take. That leaves a negligible amount,
+// Available is like reclaim, but returns how much of the room one allocation may take. That leaves a negligible amount,
 // or else the allocation would exhaust the memory, and its client would be dropped before it could read its reply.
 func (l *Limiter) Available(wanted int64) int64 {
-	return l.Reclaim(wanted+l.Negligible()) - l.Negligible()
+	return l.reclaim(wanted+l.negligible()) - l.negligible()
 }
-
-// Critical reports whether half of the last reserve was gone at the last measurement.
-func (l *Limiter) Critical() bool { return l.Room() < -l.Reserve()/2 }
-
-// Fits reports whether size more bytes stay within the limit. It is always true if no limit is enforced. Like
-// Reclaim, it may collect garbage.
-func (l *Limiter) Fits(size int64) bool { return !l.enforced.Load() || size <= l.Available(size) }
-
-// NoRoom reports whether the limit allows no more data. Data that is itself the cause stops half a reserve early,
-// because loading it again takes a little more memory. data returns its size.
-func (l *Limiter) NoRoom(data func() int64) bool {
-	if !l.Short() {
-		return false
-	}
-	var margin int64
-	if data() > l.Capacity() {
-		margin = l.Reserve() / 2
-	}
-	return l.Room() < margin && l.Reclaim(margin) < margin
-}
-
-// FitsLoad reports whether a load may have size more bytes. A running server stops growing when its memory is
-// exhausted. A load may take half a reserve more, so that whatever has run can be loaded again.
-func (l *Limiter) FitsLoad(size int64) bool {
-	if !l.enforced.Load() {
-		return true
-	}
-	l.Poll()
-	if size > 0 { // Poll only keeps the room fresh enough for small steps
-		l.Refresh()
-	}
-	needed := size - l.Reserve()/2
-	return needed <= l.Room() || needed <= l.Reclaim(needed)
-}
-
-// Surplus returns how much the process can grow before memory is short, once unused memory has been released.
-func (l *Limiter) Surplus() int64 { return l.Reclaim(l.Reserve()) - l.Reserve() }

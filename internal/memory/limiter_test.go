@@ -65,8 +65,8 @@ func TestNothingIsEnforcedOutsideAContainer(t *testing.T) {
 	p.used = 300 * mb
 	p.Refresh()
 	for _, l := range []*Limiter{&p.Limiter, {}} {
-		if l.Short() || !l.Fits(1<<40) || l.Limit() != 0 || l.Capacity() != 0 || l.Room() <= 0 {
-			t.Errorf("short %v, limit %d, capacity %d, room %d", l.Short(), l.Limit(), l.Capacity(), l.Room())
+		if l.Short() || !l.Fits(1<<40) || l.Limit() != 0 || l.capacity() != 0 || l.Room() <= 0 {
+			t.Errorf("short %v, limit %d, capacity %d, room %d", l.Short(), l.Limit(), l.capacity(), l.Room())
 		}
 	}
 }
@@ -74,17 +74,17 @@ func TestNothingIsEnforcedOutsideAContainer(t *testing.T) {
 func TestLimitForHoldsTheData(t *testing.T) {
 	for data := int64(mb); data < 1<<42; data += data/3 + 1 {
 		var l Limiter
-		l.Configure(LimitFor(data), true)
+		l.Configure(limitFor(data), true)
 		const rounding = reserveDivisor
-		if l.Capacity() < data-rounding {
-			t.Errorf("the limit %d for %d bytes holds only %d", l.Limit(), data, l.Capacity())
+		if l.capacity() < data-rounding {
+			t.Errorf("the limit %d for %d bytes holds only %d", l.Limit(), data, l.capacity())
 		}
 	}
 }
 
 func TestExcessStaysLoadable(t *testing.T) {
 	p := newProcess(true)
-	for maxMemory, want := range map[int64]int64{64 * mb: 24 * mb, p.Capacity(): p.Reserve()} {
+	for maxMemory, want := range map[int64]int64{64 * mb: 24 * mb, p.capacity(): p.Reserve()} {
 		u := Usage{Machine: p.Limit(), Enforced: true, MaxMemory: maxMemory, Used: maxMemory}
 		if got := u.DataRoom(); got != want {
 			t.Errorf("a full server may exceed its limit of %d by %d, want %d", maxMemory, got, want)

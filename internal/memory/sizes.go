@@ -24,6 +24,14 @@ const (
 	// refused at once.
 	bestRatio = 8
 
+	// FreeBytes is what a command gets without asking, however full the server is. It is also the unit in which it asks
+	// for more. FreeDataBytes is the largest single amount of stored data that this can cover.
+	FreeBytes, FreeDataBytes = 512 << 10, 16 << 10
+	// GarbageFactor is the resident memory that a live byte on the Go heap costs: the heap doubles between collections.
+	GarbageFactor = 2
+	// SharedDivisor limits the reads that can start again to a part of the room, while another read waits for it.
+	SharedDivisor = 4
+
 	// SteadyUses is how many uses of a compressed value, each soon after the last, show that it is in steady use. With
 	// fewer, a backup tool that reads all keys would expand them all.
 	SteadyUses = 4
@@ -42,8 +50,8 @@ func negligibleOf(limit int64) int64 { return reserveOf(limit) / spareReserves }
 // capacityOf returns the most data that a process with that limit may hold.
 func capacityOf(limit int64) int64 { return limit - spareReserves*reserveOf(limit) }
 
-// LimitFor returns the lowest limit of a process that may hold that much data.
-func LimitFor(data int64) int64 {
+// limitFor returns the lowest limit of a process that may hold that much data.
+func limitFor(data int64) int64 {
 	return (data + spareReserves*minReserve) / (reserveDivisor - spareReserves) * reserveDivisor
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 
-	"sigrun/internal/memory"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -29,7 +28,7 @@ func (l *loader) neededLimit(size int) int64 {
 	share := min(float64(read+1)/float64(progress.Expected()+1), 1)
 	const errorOfEstimate = 1.1
 	data := int64(float64(l.Keyspace.Space().InUse())/share) + 2*int64(size)
-	return memory.LimitFor(int64(errorOfEstimate * float64(max(data, l.Limiter.Capacity()))))
+	return l.Limiter.LimitFor(data, errorOfEstimate)
 }
 
 // roomChecker calls checkRoom before each read. A check between two keys would come too late for a huge value.

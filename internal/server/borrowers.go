@@ -2,15 +2,16 @@ package server
 
 import (
 	"sigrun/internal/exec"
-	"sigrun/internal/server/governor"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/sys/logs"
 )
 
 // newGovernor returns the governor with the server's borrowers.
-func (s *Server) newGovernor() *governor.Governor {
+func (s *Server) newGovernor() *memory.Governor[state.Bits] {
 	inspector := s.engine.NewInspector()
-	clients := &governor.Borrower{
+	clients := &memory.Borrower{
 		Bytes: func() (bytes int64) {
 			s.engine.MeasureClients()
 			inspector.Inspect(func(in exec.Inspection) { bytes = in.ClientBuffers() })
@@ -18,14 +19,14 @@ func (s *Server) newGovernor() *governor.Governor {
 		},
 		Drop: func(bytes int64) { inspector.Inspect(func(in exec.Inspection) { in.CloseLargestClients(bytes) }) },
 	}
-	unattended := &governor.Borrower{
+	unattended := &memory.Borrower{
 		Bytes: s.net.Unattended.Bytes,
 		Drop: func(bytes int64) {
 			s.engine.ClientLog.Logf(logs.Warning, "Memory is short. Resetting %d closed or relayed connections "+
 				"whose clients do not read.", s.net.Unattended.Reset(bytes))
 		},
 	}
-	tracking := &governor.Borrower{
+	tracking := &memory.Borrower{
 		Bytes: s.ks.TrackingBytes,
 		Drop: func(int64) {
 			inspector.Inspect(exec.Inspection.FlushTracking)
@@ -34,12 +35,12 @@ func (s *Server) newGovernor() *governor.Governor {
 		},
 	}
 	// One reserve of the feed is never taken away. It lets replicas continue after a short break.
-	replicas := &governor.Borrower{
+	replicas := &memory.Borrower{
 		Bytes: func() int64 { return s.repl.LargestLag() - s.limiter.Reserve() },
 		Spill: s.repl.Spill,
 		Drop:  func(int64) { s.repl.DropSlowest() },
 	}
-	backlog := &governor.Borrower{
+	backlog := &memory.Borrower{
 		Bytes: func() int64 { return s.feed.Retained() - max(s.repl.LargestLag(), s.unstored(), s.limiter.Reserve()) },
 		Drop: func(int64) {
 			s.engine.ClientLog.Logf(logs.Warning, "Memory is short. Dropping the older part of the replication "+
@@ -47,14 +48,15 @@ func (s *Server) newGovernor() *governor.Governor {
 			s.feed.TrimBacklog(uint64(s.limiter.Reserve()))
 		},
 	}
-	snapshot := &governor.Borrower{
+	snapshot := &memory.Borrower{
 		Bytes: s.persist.SnapshotBacklog, Drop: func(int64) { s.persist.CancelExport() }, DrainsWithoutWrites: true,
 	}
-	disks := &governor.Borrower{Bytes: s.unstored, DrainsWithoutWrites: true}
-	messages := &governor.Borrower{Bytes: s.engine.Sessions.Hub.Undelivered, DrainsWithoutWrites: true}
-	return governor.New(governor.Options{
+	disks := &memory.Borrower{Bytes: s.unstored, DrainsWithoutWrites: true}
+	messages := &memory.Borrower{Bytes: s.engine.Sessions.Hub.Undelivered, DrainsWithoutWrites: true}
+	return memory.NewGovernor(memory.GovernorOptions[state.Bits]{
 		Limiter: s.limiter, State: s.engine.State,
-		Borrowers: []*governor.Borrower{
+		Short: state.MemoryShort, Congested: state.Congested, Exhausted: state.Exhausted,
+		Borrowers: []*memory.Borrower{
 			clients, unattended, tracking, replicas, backlog, snapshot, disks, messages,
 		},
 		CommandsRunning: func() bool { return s.engine.Slow.Running.Load() > 0 },

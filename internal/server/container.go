@@ -136,7 +136,7 @@ func (p *processMeter) measure() int64 {
 		return bytes
 	}
 	now := clock.Real.Mono()
-	if now.Sub(p.readAt) >= chargedInterval || written-p.written >= s.limiter.Negligible() {
+	if now.Sub(p.readAt) >= chargedInterval || s.limiter.Matters(written-p.written) {
 		p.charged, p.readAt, p.written = cgroup.Charged(vfs.OS(""), statFile), now, written
 	}
 	return bytes + p.charged

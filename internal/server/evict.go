@@ -64,7 +64,7 @@ func (v *evictor) configure() {
 // dataLimit returns maxmemory, or what the memory limit leaves for data if that is less. It is 0 if neither is set.
 func (s *core) dataLimit() int64 { return s.limiter.DataLimit(s.opt.Config.Uint(config.MaxMemory)) }
 
-// freeze implements governor.Options.FreezeData.
+// freeze implements memory.GovernorOptions.FreezeData.
 func (v *evictor) freeze(frozen bool) {
 	var size int64
 	if frozen {

@@ -62,8 +62,7 @@ func (c *collector) limitHeap(m stats.Memory) {
 	if c.limiter.Limit() > 0 {
 		// The heap always gets more than its live part and its overhead, or Go would collect garbage without pause.
 		least := m.Live + max(m.Live/8, minGarbage) + stats.RuntimeOverhead()
-		growth := c.limiter.Refresh() - c.limiter.Reserve() - c.limiter.Negligible()
-		limit = min(max(m.Runtime+growth, least), limit)
+		limit = min(max(m.Runtime+c.limiter.HeapGrowth(), least), limit)
 	}
 	if differs(limit, c.limit) {
 		c.limit = limit
@@ -111,7 +110,7 @@ func (c *collector) release(missing int64, collect bool) {
 	bigbuf.Purge()
 	c.ks.Space().Scavenge(func(returned int64) bool { return returned < missing })
 	missing -= c.limiter.Refresh() - before
-	if collect && missing > 0 && missing < stats.RuntimeBytes()+2*c.limiter.Reserve() {
+	if collect && c.limiter.WorthCollecting(stats.RuntimeBytes(), missing) {
 		runtime.GC() // a sync.Pool keeps its buffers through one collection
 		debug.FreeOSMemory()
 	}

@@ -64,7 +64,7 @@ func (s *Server) groupOptions() member.Options {
 		Background: s.replBackground, Config: s.opt.Config, Clock: s.opt.Clock, Logf: s.opt.Logf,
 		ClientLog: s.engine.ClientLog, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
 		Local: &s.engine.Local, Keyspace: s.ks, ACL: s.engine.ACL, Connections: &s.engine.Sessions.Counts,
-		BufferSize:    min(s.limiter.Negligible(), s.limiter.Limit()),
+		BufferSize:    s.limiter.Step(),
 		Net:           s.net,
 		Persist:       s.persist,
 		Replication:   s.repl,

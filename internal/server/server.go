@@ -38,7 +38,6 @@ import (
 	"sigrun/internal/repl/link"
 	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
-	"sigrun/internal/server/governor"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
@@ -62,7 +61,7 @@ type Server struct {
 	listeners   *listeners
 	housekeeper *housekeeper
 	evictor     *evictor
-	governor    *governor.Governor
+	governor    *memory.Governor[state.Bits]
 	tier        *diskTier
 	supervisor  *supervisor
 	oom         *oomScore

@@ -68,7 +68,7 @@ func (s *Stream) Effects(unsent int64) (effects []byte, err error) {
 			return nil, ErrOutputLimit
 		}
 	}
-	if s.limiter.Exhausted() && unsent+int64(len(effects)) > s.limiter.Negligible() {
+	if s.limiter.Exhausted() && s.limiter.Matters(unsent+int64(len(effects))) {
 		return nil, errShortOfMemory
 	}
 	return effects, nil

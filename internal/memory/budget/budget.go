@@ -25,6 +25,7 @@ import (
 	"math"
 	"math/bits"
 
+	"sigrun/internal/memory"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -36,18 +37,12 @@ var (
 )
 
 const (
-	// FreeBytes is what a command gets without asking the pool, however full the server is.
-	// It is also the unit in which it asks for more.
-	FreeBytes = 512 << 10
-	// freeDataBytes is the largest single charge for stored data that FreeBytes can cover.
-	freeDataBytes = 16 << 10
-	// garbageFactor is the resident memory that a live byte on the Go heap costs: the heap
-	// doubles between two collections.
-	garbageFactor = 2
+	// FreeBytes is memory.FreeBytes, for the handlers that know only this package.
+	FreeBytes = memory.FreeBytes
 	// pollSteps is the number of steps between two deadline checks.
 	pollSteps = 1024
 	// huge is more bytes or steps than any budget has. Sums of a few such amounts do not overflow.
-	huge = math.MaxInt64 >> 4
+	huge = memory.Unlimited
 )
 
 // Budget is what one command may still use. It is not safe for concurrent use.
@@ -135,7 +130,7 @@ func (b *Budget) refuse(why error) bool {
 
 // Take charges n bytes of temporary memory on the Go heap, and reports whether the command may
 // allocate them.
-func (b *Budget) Take(n int) bool { return b.charge(garbageFactor*clamp(n), false) }
+func (b *Budget) Take(n int) bool { return b.charge(memory.GarbageFactor*clamp(n), false) }
 
 // TakeMapped charges n bytes of temporary memory outside the Go heap, and reports whether the command may allocate
 // them. Unlike Take, it adds nothing for garbage.
@@ -166,7 +161,7 @@ func (b *Budget) Hold(total int) {
 // Release takes back n bytes that Take has charged and that are garbage now.
 func (b *Budget) Release(n int) {
 	if b != nil && b.pool != nil {
-		b.used = max(b.used-garbageFactor*clamp(n), 0)
+		b.used = max(b.used-memory.GarbageFactor*clamp(n), 0)
 	}
 }
 
@@ -182,7 +177,7 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	}
 	free := int64(FreeBytes)
 	tallied := lasting && n > 0 && b.batch != nil
-	if lasting && n > freeDataBytes || tallied && b.batch.Due() {
+	if lasting && n > memory.FreeDataBytes || tallied && b.batch.Due() {
 		free = 0
 	}
 	if missing := b.used + n - b.held - free; missing > 0 {

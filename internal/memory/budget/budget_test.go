@@ -14,7 +14,7 @@ const mb = 1 << 20
 func poolOf(u memory.Usage) *Pool {
 	const limit = 64 << 30
 	limiter := &memory.Limiter{}
-	limiter.Measure = func() int64 { return limit - limiter.Reserve() - limiter.Negligible() - u.Room }
+	limiter.Measure = func() int64 { return limit - limiter.Reserve() - limiter.Step() - u.Room }
 	limiter.Configure(limit, true)
 	return &Pool{Limiter: limiter, Usage: func() memory.Usage { return u }}
 }

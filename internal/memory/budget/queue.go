@@ -1,6 +1,9 @@
 package budget
 
-import "sigrun/internal/base/event"
+import (
+	"sigrun/internal/base/event"
+	"sigrun/internal/memory"
+)
 
 // Slow reads run side by side, so their scratch memory adds up. A read that would fit alone must not fail because of
 // the others. If it simply tried again later, several such reads could keep taking memory from each other.
@@ -9,14 +12,10 @@ import "sigrun/internal/base/event"
 // restartable reads share only a part of the pool. Small reads therefore continue, and the rest becomes free for the
 // head of the queue. That read then restarts, and either finishes or fails for good.
 
-// sharedPart limits restartable reads to 1/sharedPart of the pool while another read waits for memory.
-const sharedPart = 4
-
 // Enqueue joins the queue of reads that wait for memory. The caller must call Leave on the result.
 func (p *Pool) Enqueue() *event.Waiter {
 	return p.queue.Join(func() bool {
-		available := p.Limiter.Room() - p.Limiter.Negligible()
-		return p.Held() <= max(available/sharedPart, 0)
+		return p.Held() <= max(p.Limiter.Spare()/memory.SharedDivisor, 0)
 	})
 }
 
@@ -47,11 +46,11 @@ func (b *Budget) reserve(n, limit int64) bool {
 	p := b.pool
 	others := p.Held() - b.held
 	// The room has already shrunk by what b has allocated. That is at least the live part of its reservation.
-	allocated := b.held / garbageFactor
+	allocated := b.held / memory.GarbageFactor
 	room := p.Limiter.Available(p.Held()+n-allocated) + allocated
 	fitsAlone := b.held+n <= min(limit, room+others)
 	if b.standing == MayWait && !p.queue.Empty() {
-		room = min(room, room/sharedPart+p.firstHeld.Load())
+		room = min(room, room/memory.SharedDivisor+p.firstHeld.Load())
 	}
 	if !p.reserve(n, min(limit, room)) {
 		b.crowded = fitsAlone

@@ -18,13 +18,13 @@ import (
 
 const (
 	// minWriteLimit is how many bytes a transaction may use for indexing, however full the server is.
-	minWriteLimit = 2 << 20
+	minWriteLimit = 4 * memory.FreeBytes
 	// peakFactor is how many times its final size an ordinary document may need while it is being indexed.
 	peakFactor = 4
 )
 
 // Resident is what n live bytes on the Go heap cost. The heap doubles between two collections.
-func Resident(n int) int64 { return 2 * int64(n) }
+func Resident(n int) int64 { return memory.GarbageFactor * int64(n) }
 
 // DefinitionBytes is about how many resident bytes an empty index with that definition takes.
 func DefinitionBytes(def *schema.Schema) int64 { return Resident(def.Bytes()) }

@@ -2,7 +2,7 @@ package link
 
 import "errors"
 
-// This file is what package server/governor needs to know about replicas, and does to them, while memory is short. Any
+// This file is what memory.Governor needs to know about replicas, and does to them, while memory is short. Any
 // goroutine may call these methods.
 
 // slowest returns the stream that keeps the most of the feed in memory, and that many bytes. It is nil if none does.
@@ -24,7 +24,7 @@ func (s *Service) LargestLag() int64 {
 // Spill starts moving the unsent streams of lagging replicas to the disk, as during a full sync.
 func (s *Service) Spill() {
 	for _, stream := range s.d.down.allStreams() {
-		if stream.lag() > s.d.Limiter.Negligible() {
+		if s.d.Limiter.Matters(stream.lag()) {
 			stream.peer.session.Conn.Post(stream.spillIfStalled)
 		}
 	}

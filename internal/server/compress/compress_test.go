@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"sigrun/internal/memory"
-	"sigrun/internal/storage/codec"
 	"sigrun/internal/testkit"
 )
 
@@ -192,22 +191,47 @@ func repeated(n int, line ...string) [][]string { return slices.Repeat([][]strin
 func TestReadsOfHotValuesTakeLittleMemory(t *testing.T) {
 	testkit.Slow(t)
 	const keys, reads = 20, 100
-	for _, policy := range []string{"noeviction", "allkeys-lru"} {
-		c := start(t, append(limited, "--maxmemory-policy", policy)...).Dial(t)
-		load(c, 0, keys, bitmap)
-		load(c, keys, 1000, page)
-		before := c.MustDo("DBSIZE").Int()
-		for n := range keys {
-			c.Pipeline(repeated(reads, "GETBIT", "key:"+strconv.Itoa(n), "7")...)
-			// codec.MaxLength is the reserve for keeping hot values decompressed.
-			if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak+codec.MaxLength {
-				t.Fatalf("%s: the data takes %d bytes, want at most %d", policy, data, dataPeak+codec.MaxLength)
-			}
-			c.MustDo("SET", "key:999", "written")
+	c := start(t, limited...).Dial(t)
+	load(c, 0, keys, bitmap)
+	load(c, keys, 1000, page)
+	for n := range keys {
+		c.Pipeline(repeated(reads, "GETBIT", "key:"+strconv.Itoa(n), "7")...)
+		if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak {
+			t.Fatalf("the data takes %d bytes, want at most %d", data, dataPeak)
 		}
-		if lost := before - c.MustDo("DBSIZE").Int(); lost > before/10 {
-			t.Errorf("%s: reads have evicted %d of %d keys, want at most a tenth", policy, lost, before)
+		c.MustDo("SET", "key:999", "written")
+	}
+}
+
+// A use of a compressed leaderboard costs thirty times as much as one of a plain one.
+func TestFullCacheEvictsForValuesInUse(t *testing.T) {
+	testkit.Slow(t)
+	const boards = 250
+	c := start(t, "--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru").Dial(t)
+	for n := 0; c.InfoInt("evicted_keys") == 0; n += 200 {
+		load(c, n, n+200, func(n int) string { return testkit.Noise(n, 3000) })
+	}
+	var increments [][]string
+	for n := range boards {
+		add := []string{"ZADD", "board:" + strconv.Itoa(n)}
+		for player := range 700 {
+			add = append(add, strconv.Itoa(player), "player:"+strconv.Itoa(player))
 		}
+		c.MustDo(add...)
+		increments = append(increments, []string{"ZINCRBY", add[1], "1", "player:7"})
+	}
+	c.MustDo("CONFIG", "SET", "value-compression-idle-seconds", "0")
+	testkit.Eventually(t, "compression", func() bool { return c.InfoInt("sigrun_compressed_values") > boards*3/4 })
+	c.MustDo("CONFIG", "SET", "value-compression-idle-seconds", "3")
+
+	const rounds = 15
+	for round := range rounds {
+		from := 100_000 + 200*round
+		load(c, from, from+200, func(n int) string { return testkit.Noise(n, 3000) })
+		c.Pipeline(increments...)
+	}
+	if n := c.InfoInt("sigrun_compression_expansions"); n > 4*boards {
+		t.Errorf("%d changes of %d values have expanded them %d times", rounds*boards, boards, n)
 	}
 }
 

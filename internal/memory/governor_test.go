@@ -1,19 +1,37 @@
-package governor
+package memory
 
 import (
 	"testing"
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/exec/state"
-	"sigrun/internal/memory"
 )
 
-const mb = 1 << 20
+// conditions implements Conditions.
+type conditions uint32
 
-// model is a server in a container of 256 MiB. Its memory is short above 236 MiB, and exhausted above 246.
-type model struct {
-	*Governor
+const (
+	isShort conditions = 1 << iota
+	isCongested
+	isExhausted
+	hasChanged
+)
+
+func (c *conditions) Any(bits conditions) bool { return *c&bits != 0 }
+func (c *conditions) Changed()                 { *c |= hasChanged }
+
+func (c *conditions) Refresh(bit conditions, holds func() bool) { c.Set(bit, holds()) }
+
+func (c *conditions) Set(bits conditions, on bool) {
+	*c &^= bits
+	if on {
+		*c |= bits
+	}
+}
+
+// governed is a server in a container of 256 MiB. Its memory is short above 236 MiB, and exhausted above 246.
+type governed struct {
+	*Governor[conditions]
 	t   *testing.T
 	now clock.Mono
 
@@ -21,9 +39,9 @@ type model struct {
 	commandsRunning, dataFrozen          bool
 }
 
-func newModel(t *testing.T) *model {
-	m := &model{t: t, now: 1, data: 200}
-	limiter := &memory.Limiter{
+func newGoverned(t *testing.T) *governed {
+	m := &governed{t: t, now: 1, data: 200}
+	limiter := &Limiter{
 		Measure: func() int64 { return (m.data + m.garbage + m.clients + m.replica + m.aof) * mb },
 		Release: func(int64, bool) { m.garbage = 0 },
 	}
@@ -32,8 +50,8 @@ func newModel(t *testing.T) *model {
 		return &Borrower{Bytes: func() int64 { return *size * mb }, Drop: func(int64) { *size = 0 }}
 	}
 	aof := &Borrower{Bytes: func() int64 { return m.aof * mb }, DrainsWithoutWrites: true}
-	m.Governor = New(Options{
-		Limiter: limiter, State: &state.State{},
+	m.Governor = NewGovernor(GovernorOptions[conditions]{
+		Limiter: limiter, State: new(conditions), Short: isShort, Congested: isCongested, Exhausted: isExhausted,
 		Borrowers:       []*Borrower{droppable(&m.clients), droppable(&m.replica), aof},
 		CommandsRunning: func() bool { return m.commandsRunning },
 		FreezeData:      func(frozen bool) { m.dataFrozen = frozen },
@@ -42,76 +60,76 @@ func newModel(t *testing.T) *model {
 }
 
 // after lets time go by, and makes one pass.
-func (m *model) after(d time.Duration) {
+func (m *governed) after(d time.Duration) {
 	m.now = m.now.Add(d)
 	m.pass(m.now)
 }
 
-func (m *model) expect(what string, holds bool) {
+func (m *governed) expect(what string, holds bool) {
 	m.t.Helper()
 	if !holds {
 		m.t.Fatalf("want %s; clients %d, replica %d, short %v, congested %v, frozen %v", what, m.clients, m.replica,
-			m.State.Any(state.MemoryShort), m.State.Any(state.Congested), m.dataFrozen)
+			m.State.Any(isShort), m.State.Any(isCongested), m.dataFrozen)
 	}
 }
 
 func TestGarbageIsReleasedFirst(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.garbage, m.clients = 30, 20
 	m.after(0)
-	m.expect("no consequences", m.clients == 20 && !m.State.Any(state.MemoryShort|state.Congested))
+	m.expect("no consequences", m.clients == 20 && !m.State.Any(isShort|isCongested))
 }
 
 func TestLargestBorrowerIsDroppedAfterItsGracePeriod(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.clients, m.replica = 10, 30
 	m.after(0)
-	m.after(memory.GracePeriod - 1)
-	m.expect("a shortage without a victim", m.replica == 30 && m.State.Any(state.MemoryShort))
-	m.expect("that writes go on", !m.State.Any(state.Congested))
+	m.after(GracePeriod - 1)
+	m.expect("a shortage without a victim", m.replica == 30 && m.State.Any(isShort))
+	m.expect("that writes go on", !m.State.Any(isCongested))
 	m.after(1)
 	m.expect("the replica as the only victim", m.replica == 0 && m.clients == 10)
 	m.after(passInterval)
-	m.expect("the end of the shortage", !m.State.Any(state.MemoryShort))
+	m.expect("the end of the shortage", !m.State.Any(isShort))
 }
 
 func TestShrinkingRenewsTheGracePeriod(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.replica = 45
 	m.after(0)
 	m.replica = 40
-	m.after(memory.GracePeriod)
+	m.after(GracePeriod)
 	m.expect("no victim", m.replica == 40)
 }
 
 func TestExhaustionEndsTheGracePeriod(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.clients = 50
 	m.after(0)
 	m.expect("a victim at once", m.clients == 0)
 }
 
 func TestWritesWaitForTheAOF(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.aof, m.clients = 30, 10
 	m.after(0)
-	m.after(10 * memory.GracePeriod)
-	m.expect("waiting writes and no victim", m.State.Any(state.Congested) && m.clients == 10 && !m.dataFrozen)
+	m.after(10 * GracePeriod)
+	m.expect("waiting writes and no victim", m.State.Any(isCongested) && m.clients == 10 && !m.dataFrozen)
 
 	m.clients = 20
 	m.after(passInterval)
 	m.expect("a victim that can be dropped, once memory is exhausted", m.clients == 0)
 	m.after(passInterval)
-	m.expect("that writes go on", !m.State.Any(state.Congested))
+	m.expect("that writes go on", !m.State.Any(isCongested))
 }
 
 func TestDataStopsGrowingIfNobodyIsToBlame(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.data, m.clients, m.commandsRunning = 238, 2, true
 	m.after(0)
 	m.expect("patience with running commands", !m.dataFrozen)
 	m.commandsRunning = false
-	m.after(2 * memory.GracePeriod)
+	m.after(2 * GracePeriod)
 	m.expect("frozen data and no victim", m.dataFrozen && m.clients == 2)
 
 	m.data = 230
@@ -123,39 +141,39 @@ func TestDataStopsGrowingIfNobodyIsToBlame(t *testing.T) {
 }
 
 func TestEndOfExhaustionWakesWaiters(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.Limiter.Tightened = m.Tightened
 	m.data = 250
 	m.after(0)
-	changed := m.State.Next().Change
+	m.State.Set(hasChanged, false)
 	m.data = 240
 	m.after(passInterval)
-	m.expect("a change, although memory is still short", changed.Fired())
+	m.expect("a change, although memory is still short", m.State.Any(hasChanged))
 }
 
 func TestRequestsWaitWhileAnExhaustionIsDealtWith(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.Limiter.Tightened = m.Tightened
 	m.clients = 50
 	m.Limiter.Refresh()
-	m.expect("waiting requests before the first pass", m.State.Any(state.Exhausted))
+	m.expect("waiting requests before the first pass", m.State.Any(isExhausted))
 	m.now = clock.Real.Mono()
 	m.Limiter.Measure = func() int64 { return 250 * mb } // the victim is not gone yet
 	m.after(0)
-	m.expect("waiting requests after a drop", m.clients == 0 && m.State.Any(state.Exhausted))
+	m.expect("waiting requests after a drop", m.clients == 0 && m.State.Any(isExhausted))
 	m.expect("no rest while they wait", m.restAfter(time.Second) == passInterval)
 
 	m.clients = 50
-	m.after(memory.GracePeriod)
-	m.expect("that requests go on if drops free nothing", !m.State.Any(state.Exhausted))
+	m.after(GracePeriod)
+	m.expect("that requests go on if drops free nothing", !m.State.Any(isExhausted))
 
 	m.Limiter.Measure = func() int64 { return 253 * mb }
 	m.Limiter.Refresh()
-	m.expect("waiting requests once memory grows further", m.State.Any(state.Exhausted))
+	m.expect("waiting requests once memory grows further", m.State.Any(isExhausted))
 }
 
 func TestGarbageIsReleasedAgainOnExhaustion(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.data = 240
 	m.after(0)
 	m.garbage = 10
@@ -164,7 +182,7 @@ func TestGarbageIsReleasedAgainOnExhaustion(t *testing.T) {
 }
 
 func TestJitterAroundExhaustionHoldsNoRequests(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.Limiter.Tightened = m.Tightened
 	m.data = 247
 	m.Limiter.Refresh()
@@ -174,16 +192,16 @@ func TestJitterAroundExhaustionHoldsNoRequests(t *testing.T) {
 	}
 	m.data = 247
 	m.Limiter.Refresh()
-	m.expect("that requests go on", m.Limiter.Exhausted() && !m.State.Any(state.Exhausted))
+	m.expect("that requests go on", m.Limiter.Exhausted() && !m.State.Any(isExhausted))
 }
 
 func TestDataIsNotBlamedForAVictimThatIsStillBeingFreed(t *testing.T) {
-	m := newModel(t)
+	m := newGoverned(t)
 	m.clients = 50
 	m.Limiter.Measure = func() int64 { return 250 * mb }
 	m.after(0)
 	m.after(passInterval)
-	m.expect("waiting writes instead of frozen data", m.clients == 0 && m.State.Any(state.Congested) && !m.dataFrozen)
-	m.after(memory.GracePeriod)
-	m.expect("frozen data if the memory never comes back", m.dataFrozen && !m.State.Any(state.Congested))
+	m.expect("waiting writes instead of frozen data", m.clients == 0 && m.State.Any(isCongested) && !m.dataFrozen)
+	m.after(GracePeriod)
+	m.expect("frozen data if the memory never comes back", m.dataFrozen && !m.State.Any(isCongested))
 }

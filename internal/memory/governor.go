@@ -1,17 +1,4 @@
-// Package governor keeps the server within its container. While memory is short (see package memory), it finds out
-// who causes that, and slows that cause down or drops it.
-//
-// Data has its own limit, and only data evicts data. Everything else that can grow is a [Borrower] of the room that the
-// data leaves, and has no limit of its own. The governor takes these steps, from the least harmful to the most:
-//
-//  1. Unused memory goes back to the kernel, and the stream for a lagging replica moves to the disk.
-//  2. The cause waits. Clients with unsent replies run no commands. If the largest borrower is a queue of writes, such
-//     as that of the AOF, writes wait until it has drained. If memory is exhausted, all requests wait for step 3.
-//  3. The largest borrower is dropped, if it has not shrunk for a second, or if memory is exhausted.
-//  4. If no borrower is to blame, the data stops growing, and maxmemory-policy applies at its present size.
-//
-// Whatever needs much memory at once asks the memory.Limiter first, and is refused if there is no room.
-package governor
+package memory
 
 import (
 	"context"
@@ -21,9 +8,10 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
-	"sigrun/internal/exec/state"
-	"sigrun/internal/memory"
 )
+
+// While memory is short, the governor finds out who causes that, and slows that cause down or drops it. Data has its
+// own limit, and only data evicts data. Everything else that can grow borrows the room that the data leaves.
 
 // Borrower is a use of memory that can grow without asking. Only the governor's goroutine calls its functions.
 type Borrower struct {
@@ -41,10 +29,21 @@ type Borrower struct {
 	blamedAt clock.Mono // since when the borrower has been the largest without shrinking; 0 if it is not the largest
 }
 
-// Options are what a Governor needs.
-type Options struct {
-	Limiter   *memory.Limiter
-	State     *state.State
+// Conditions is a set of bits that requests wait for. state.State implements it.
+type Conditions[B ~uint32] interface {
+	Any(bits B) bool
+	Set(bits B, on bool)
+	Refresh(bit B, holds func() bool)
+	Changed()
+}
+
+// GovernorOptions are what a Governor needs.
+type GovernorOptions[B ~uint32] struct {
+	Limiter *Limiter
+	State   Conditions[B]
+	// The bits of State that make clients with unsent replies wait, all writes, and all requests.
+	Short, Congested, Exhausted B
+
 	Borrowers []*Borrower
 	// CommandsRunning reports whether slow commands are running. Their memory is no borrower, since it is bounded and
 	// goes away by itself.
@@ -54,8 +53,8 @@ type Options struct {
 }
 
 // Governor acts on shortages of memory.
-type Governor struct {
-	Options
+type Governor[B ~uint32] struct {
+	GovernorOptions[B]
 	wake      event.Wakeup // memory has become short
 	emergency event.Wakeup // Tightened was urgent
 	wasShort  bool         // the last pass has left memory short
@@ -66,22 +65,22 @@ type Governor struct {
 	wasExhausted atomic.Bool              // requests may be waiting for the end of an exhaustion
 }
 
-// New returns a Governor, which does nothing until Run.
-func New(o Options) *Governor {
-	return &Governor{Options: o, wake: event.NewWakeup(), emergency: event.NewWakeup()}
+// NewGovernor returns a Governor, which does nothing until Run.
+func NewGovernor[B ~uint32](o GovernorOptions[B]) *Governor[B] {
+	return &Governor[B]{GovernorOptions: o, wake: event.NewWakeup(), emergency: event.NewWakeup()}
 }
 
-// Tightened implements memory.Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
+// Tightened implements Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
 // begin here. Until it has looked at an exhausted memory, writes wait, or all requests if that is urgent.
-func (g *Governor) Tightened(urgent bool) {
-	g.State.Set(state.MemoryShort, true)
+func (g *Governor[B]) Tightened(urgent bool) {
+	g.State.Set(g.Short, true)
 	if g.Limiter.Exhausted() {
 		g.wasExhausted.Store(true)
-		g.State.Set(state.Congested, true)
+		g.State.Set(g.Congested, true)
 	}
 	if urgent {
 		g.exhaustedAt.Store(clock.Real.Mono())
-		g.State.Set(state.Exhausted, true)
+		g.State.Set(g.Exhausted, true)
 		g.emergency.Raise()
 	}
 	g.wake.Raise()
@@ -89,7 +88,7 @@ func (g *Governor) Tightened(urgent bool) {
 
 // Check measures the memory, which may have changed while nobody has polled the Limiter. Call it about ten times a
 // second.
-func (g *Governor) Check() {
+func (g *Governor[B]) Check() {
 	g.Limiter.Refresh()
 	if g.Limiter.Short() || g.frozen.Load() {
 		g.wake.Raise()
@@ -104,8 +103,8 @@ const (
 )
 
 // Run governs until ctx ends.
-func (g *Governor) Run(ctx context.Context) {
-	defer g.State.Set(state.MemoryShort|state.Congested|state.Exhausted, false)
+func (g *Governor[B]) Run(ctx context.Context) {
+	defer g.State.Set(g.Short|g.Congested|g.Exhausted, false)
 	for g.wasShort || g.wake.Wait(ctx) {
 		began := clock.Real.Mono()
 		g.pass(began)
@@ -120,26 +119,26 @@ func (g *Governor) Run(ctx context.Context) {
 }
 
 // restAfter returns the time until the next pass, after one that took the given time.
-func (g *Governor) restAfter(took time.Duration) time.Duration {
-	if g.State.Any(state.Exhausted) { // only a pass lets the requests go on
+func (g *Governor[B]) restAfter(took time.Duration) time.Duration {
+	if g.State.Any(g.Exhausted) { // only a pass lets the requests go on
 		return passInterval
 	}
 	return max(passInterval, restFactor*took)
 }
 
-// pass takes the steps of the package comment once.
-func (g *Governor) pass(now clock.Mono) {
+// pass releases unused memory, and then makes the cause wait, drops it, or stops the data from growing.
+func (g *Governor[B]) pass(now clock.Mono) {
 	room, reserve := g.Limiter.Refresh(), g.Limiter.Reserve()
 	becameShort := g.Limiter.Short() && !g.wasShort
 	if becameShort || g.Limiter.Exhausted() { // a large Go heap makes more garbage between collections than fits
-		g.Limiter.Reclaim(reserve)
+		g.Limiter.reclaim(reserve)
 	}
 	if g.frozen.Load() && room >= 2*reserve { // any earlier, and the data would make memory short again at once
 		g.freeze(false)
 	}
-	var needed state.Bits
+	var needed B
 	if g.Limiter.Short() {
-		needed = state.MemoryShort | g.relieve(now)
+		needed = g.Short | g.relieve(now)
 	}
 	g.wasShort = g.Limiter.Short()
 	if !g.wasShort {
@@ -147,12 +146,12 @@ func (g *Governor) pass(now clock.Mono) {
 		g.blame(nil, now)
 	}
 	g.State.Set(needed, true)
-	g.State.Set((state.MemoryShort|state.Congested)&^needed, false)
-	g.State.Refresh(state.Exhausted, func() bool {
+	g.State.Set((g.Short|g.Congested)&^needed, false)
+	g.State.Refresh(g.Exhausted, func() bool {
 		// A victim that frees nothing must not stop the server for good.
 		age := now.Sub(g.exhaustedAt.Load())
 		grewDuringPass := age < 0
-		return grewDuringPass || needed&state.Exhausted != 0 && age < memory.GracePeriod
+		return grewDuringPass || needed&g.Exhausted != 0 && age < GracePeriod
 	})
 	if g.wasShort && !g.Limiter.Exhausted() && g.wasExhausted.Swap(false) {
 		g.State.Changed() // a replica's stream and the input of waiting clients may go on
@@ -160,7 +159,7 @@ func (g *Governor) pass(now clock.Mono) {
 }
 
 // relieve acts on a shortage, and returns the conditions that make requests wait until the next pass.
-func (g *Governor) relieve(now clock.Mono) state.Bits {
+func (g *Governor[B]) relieve(now clock.Mono) B {
 	for _, b := range g.Borrowers {
 		if b.Spill != nil {
 			b.Spill()
@@ -181,7 +180,7 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 	var victim *Borrower
 	switch {
 	case largest == nil:
-	case largest.Drop != nil && now.Sub(largest.blamedAt) >= memory.GracePeriod:
+	case largest.Drop != nil && now.Sub(largest.blamedAt) >= GracePeriod:
 		victim = largest
 	case exhausted:
 		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
@@ -189,17 +188,17 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 	dropped := victim != nil && g.drop(victim, now)
 	switch {
 	case exhausted && dropped:
-		return state.Congested | state.Exhausted
+		return g.Congested | g.Exhausted
 	case exhausted, largest != nil && largest.DrainsWithoutWrites:
-		return state.Congested
+		return g.Congested
 	}
 	return 0
 }
 
 // largest returns the eligible borrower that holds the most, or nil if all that they hold is negligible.
-func (g *Governor) largest(eligible func(*Borrower) bool) *Borrower {
+func (g *Governor[B]) largest(eligible func(*Borrower) bool) *Borrower {
 	candidates := slices.DeleteFunc(slices.Clone(g.Borrowers), func(b *Borrower) bool {
-		return !eligible(b) || b.bytes < g.Limiter.Negligible()
+		return !eligible(b) || b.bytes < g.Limiter.negligible()
 	})
 	if len(candidates) == 0 {
 		return nil
@@ -208,36 +207,33 @@ func (g *Governor) largest(eligible func(*Borrower) bool) *Borrower {
 }
 
 // blame starts or continues the grace period of the largest borrower, which may be nil, and ends that of the others.
-func (g *Governor) blame(largest *Borrower, now clock.Mono) {
+func (g *Governor[B]) blame(largest *Borrower, now clock.Mono) {
 	for _, b := range g.Borrowers {
 		switch {
 		case b != largest:
 			b.blamedAt = 0
-		case b.blamedAt == 0 || b.bytes < b.mark-g.Limiter.Negligible():
+		case b.blamedAt == 0 || b.bytes < b.mark-g.Limiter.negligible():
 			b.blamedAt, b.mark = now, b.bytes
 		}
 	}
 }
 
 // missing returns by how many bytes memory is short once all unused memory has been released.
-func (g *Governor) missing() int64 {
-	reserve := g.Limiter.Reserve()
-	return reserve - g.Limiter.Reclaim(reserve)
-}
+func (g *Governor[B]) missing() int64 { return -g.Limiter.Surplus() }
 
 // drop drops enough of a borrower to end the shortage. It returns false if releasing unused memory has helped instead.
-func (g *Governor) drop(b *Borrower, now clock.Mono) bool {
+func (g *Governor[B]) drop(b *Borrower, now clock.Mono) bool {
 	wasExhausted := g.Limiter.Exhausted()
 	missing := g.missing()
 	if missing <= 0 || g.Limiter.Exhausted() != wasExhausted {
 		return false
 	}
-	b.Drop(missing + g.Limiter.Negligible())
-	b.blamedAt, g.freedBy = 0, now.Add(memory.GracePeriod)
+	b.Drop(missing + g.Limiter.negligible())
+	b.blamedAt, g.freedBy = 0, now.Add(GracePeriod)
 	return true
 }
 
-func (g *Governor) freeze(frozen bool) {
+func (g *Governor[B]) freeze(frozen bool) {
 	g.frozen.Store(frozen)
 	g.FreezeData(frozen)
 }
