@@ -183,7 +183,7 @@ func (s *server) accepts(group *harness.Group, requests [][]string) bool {
 		return false
 	}
 	last := replies[len(replies)-1]
-	isRefused := strings.Contains(string(last.Raw), "-OOM ") // also within the reply to EXEC
+	isRefused := last.Cause() == "OOM"
 	if last.IsError() && !isRefused {
 		s.tr.Fatalf("a large write got %s", last)
 	}
