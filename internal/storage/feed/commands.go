@@ -1,6 +1,8 @@
 package feed
 
 import (
+	"slices"
+
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
@@ -33,7 +35,7 @@ func (c *Commands) Add(space *offheap.Space, args ...[]byte) {
 		if len(arg) < partMin {
 			c.text = append(c.text, arg...)
 		} else {
-			c.parts = append(c.parts, part{len(c.text), bigbuf.Keep(space, arg)})
+			c.addPart(bigbuf.Keep(space, arg))
 		}
 		c.text = append(c.text, "\r\n"...)
 	}
@@ -42,29 +44,45 @@ func (c *Commands) Add(space *offheap.Space, args ...[]byte) {
 // AddAll adds the commands of other, which stays as it is.
 func (c *Commands) AddAll(other *Commands) {
 	c.seal()
+	done := 0
 	for _, p := range other.parts {
+		c.text, done = append(c.text, other.text[done:p.at]...), p.at
 		p.bytes.Hold()
-		c.parts = append(c.parts, part{len(c.text) + p.at, p.bytes})
+		c.addPart(p.bytes)
 	}
-	c.text = append(c.text, other.text...)
+	c.text = append(c.text, other.text[done:]...)
+}
+
+// addPart leaves no text between two parts. The feed would open a chunk for it, and fill that with a second copy of
+// the next part.
+func (c *Commands) addPart(bytes *bigbuf.Shared) {
+	if len(c.parts) > 0 {
+		c.sealLastRun(1)
+	}
+	c.parts = append(c.parts, part{len(c.text), bytes})
 }
 
 // seal turns a long run at the end of text into a part, so that text stays small.
 func (c *Commands) seal() {
 	if len(c.text) >= partMin {
-		c.sealLastRun()
+		c.sealLastRun(partMin)
 	}
 }
 
-func (c *Commands) sealLastRun() {
+func (c *Commands) sealLastRun(least int) {
 	at := 0
 	if n := len(c.parts); n > 0 {
 		at = c.parts[n-1].at
 	}
-	if run := c.text[at:]; len(run) >= partMin {
+	switch run := c.text[at:]; {
+	case len(run) < least:
+		return
+	case len(run) < bigbuf.Min:
+		c.parts = append(c.parts, part{at, bigbuf.Share(slices.Clone(run))})
+	default:
 		c.parts = append(c.parts, part{at, bigbuf.Keep(nil, run)})
-		c.text = c.text[:at]
 	}
+	c.text = c.text[:at]
 }
 
 // Empty reports whether c holds no command.

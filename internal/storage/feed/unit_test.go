@@ -63,3 +63,23 @@ func TestUnitLeavesItsLastDatabaseSelected(t *testing.T) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
+
+func TestLargeUnitIsNotCopiedIntoChunks(t *testing.T) {
+	f := New(0)
+	r, _ := f.Tail()
+	defer r.Close()
+	var u Unit
+	for range 40 {
+		u.Extend(0, 1).Add(nil, []byte("SET"), []byte("k"), make([]byte, partMin))
+	}
+	f.AppendUnit(&u)
+	copies := 0
+	for c := f.head; c != nil; c = c.next {
+		if c.held == nil {
+			copies++
+		}
+	}
+	if copies > 2 {
+		t.Errorf("the unit fills %d chunks of the feed's own, want only its beginning and its end", copies)
+	}
+}
