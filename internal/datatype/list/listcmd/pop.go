@@ -49,9 +49,13 @@ func pop(c *command.Ctx, where bool) error {
 // takeOne replies with the element at an end of the list of k and removes it.
 func takeOne(c *command.Ctx, k keyspace.Key, e *edit, where bool) {
 	if c.ReplyFirst(func() { reply(c.W, e.End(where)) }) {
-		e.Drop(1, where)
-		e.shrunk(c, k, 1, wordsOf(where).pop)
+		drop(c, k, e, where, 1)
 	}
+}
+
+func drop(c *command.Ctx, k keyspace.Key, e *edit, atFront bool, n int) {
+	e.Drop(n, atFront)
+	e.shrunk(c, k, n, wordsOf(atFront).pop)
 }
 
 // take replies with up to count elements from an end of the list of k on, and
@@ -59,8 +63,7 @@ func takeOne(c *command.Ctx, k keyspace.Key, e *edit, where bool) {
 func take(c *command.Ctx, k keyspace.Key, e *edit, atFront bool, count int64) int {
 	n := int(min(count, int64(e.Len())))
 	if replyFirst(c, readFrom(&e.List, atFront), n) {
-		e.Drop(n, atFront)
-		e.shrunk(c, k, n, wordsOf(atFront).pop)
+		drop(c, k, e, atFront, n)
 	}
 	return n
 }

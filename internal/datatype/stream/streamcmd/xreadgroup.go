@@ -120,7 +120,7 @@ type handout struct {
 
 // serve replies with the entries of distinct streams, from key number first on. If that has fitted, it delivers them.
 func (d *delivery) serve(first int, streams []source) (fitted bool) {
-	var few [fewIDs]handout
+	var few [32]handout
 	out := few[:0]
 	fitted = d.c.ReplyFirst(func() {
 		for i, from := range streams {
