@@ -49,8 +49,6 @@ type largeValue struct {
 // partitions take turns, so that a waiting command gets in between two slices. The owner of t
 // holds its worker lock and has no partition locked.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
-	if len(c.partitions) == 0 {
-	}
 	t.Locks.LockPartition(c.nextPartition(t.ks).index)
 	defer t.Unlock()
 	return c.slice(t, budget)

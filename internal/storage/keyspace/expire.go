@@ -1,9 +1,8 @@
 package keyspace
 
 import (
-	"slices"
-
 	"math"
+	"slices"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
