@@ -23,6 +23,7 @@ func times(n int, w work) []work { return slices.Repeat([]work{w}, n) }
 
 var applications = []application{
 	{name: "pages", clients: times(1, cachePages), always: true},
+	{name: "hoard", clients: times(1, hoard), needs: with("container"), always: true},
 	{name: "leases", clients: times(3, holdLease)},
 	{name: "locks", clients: times(4, reuseLock)},
 	{name: "rate limiter", clients: times(3, limitRate)},

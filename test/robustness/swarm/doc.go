@@ -12,10 +12,14 @@
 // Every client has to complete some rounds before the first event and after each. At the end, the primaries must have
 // the same data as their replicas, as all servers after a restart, and as a restored backup.
 //
+// In a plan with the feature "container", each server has a memory cgroup, and one application keeps it full. There the
+// end is different: with the same settings and limit, servers must load that state from both kinds of file, and follow
+// it.
+//
 // No event may lose an acknowledged write. The invariants hold however long a process is delayed: they compare the
 // servers' times only with the times at which a call was sent and answered, on the same clock.
 //
 // By default the test runs a fixed sample of seeds. -seed repeats one plan, but not its timing. -duration runs
 // consecutive seeds, from -seed or from a random one. SIGRUN_TESTS=exhaustive does that for an hour. -without
-// helps to narrow a failure down, as in -without TLS,chat,restart.
+// helps to narrow a failure down, as in -without TLS,chat,restart. -with selects among the consecutive seeds.
 package swarm

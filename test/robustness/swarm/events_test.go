@@ -22,11 +22,11 @@ type event struct {
 var events = []event{
 	{"restart", (*run).restartOne, nil},
 	{"handover", func(r *run) { r.handOver(r.anyShard()) }, (*plan).isReplicated},
-	{"move", (*run).moveSlots, (*plan).isSharded},
+	{"move", (*run).moveSlots, func(p *plan) bool { return p.isSharded() && mayRaiseLimit(p) }},
 	{"snapshot", (*run).takeSnapshots, nil},
 	{"slow script", (*run).runSlowScript, nil},
 	{"new password", (*run).replacePasswords, with("users")},
-	{"restore", func(r *run) { r.whilePaused(r.restoreInPlace) }, nil},
+	{"restore", func(r *run) { r.whilePaused(r.restoreInPlace) }, mayRaiseLimit},
 	{"offload", (*run).offload, with("tier")},
 }
 
@@ -104,7 +104,7 @@ func (r *run) takeSnapshots() {
 func (r *run) offload() {
 	for _, n := range r.nodes() {
 		reply := n.Ask("DEBUG TIER COLD")
-		isFull := strings.Contains(reply.Text, "maximum size") && !r.keepsAllKeys()
+		isFull := strings.Contains(reply.Text, "maximum size") && (!r.keepsAllKeys() || r.has("container"))
 		if reply.IsError() && !isFull {
 			r.t.Fatalf("port %s answers an offload with %s, want no error", n.Port, reply)
 		}

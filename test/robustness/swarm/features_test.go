@@ -20,6 +20,7 @@ type feature struct {
 var features = [][]feature{
 	{loops("1"), loops("2"), loops("4")},
 	{policy("allkeys-adaptive"), policy("volatile-adaptive"), policy("allkeys-lru"), {}, {}, {}},
+	{{}, {}, container, {}, {}},
 	{compression, {}},
 	{tier, {}, {}},
 	{aof("always"), aof("everysec"), {}, {}},
@@ -29,6 +30,7 @@ var features = [][]feature{
 }
 
 var (
+	container   = feature{name: "container", settings: []string{"value-compression auto", "appendonly yes"}}
 	compression = feature{
 		name: "compression", settings: []string{"value-compression yes", "value-compression-idle-seconds 0"},
 		evidence: "sigrun_compressions", enough: 1,
@@ -64,14 +66,17 @@ const ampleMemory = "1gb"
 
 // usualMemory returns maxmemory for the time in which the applications run.
 func (p *plan) usualMemory() string {
+	if p.has("container") {
+		return advisedMemory
+	}
 	if p.keepsAllKeys() && !p.has("tier") {
 		return ampleMemory
 	}
 	return "8mb"
 }
 
-// kinds returns the configuration of each server.
-func (r *run) kinds() []harness.Kind {
+// commonKind returns the configuration that all servers share.
+func (r *run) commonKind() harness.Kind {
 	k := harness.Sigrun.With(commonSettings...).With("maxmemory " + r.maxMemory)
 	for _, f := range r.features {
 		k = k.With(f.settings...)
@@ -80,20 +85,35 @@ func (r *run) kinds() []harness.Kind {
 		k = k.With("aclfile " + testkit.Quote(writeACLFile(r.t)))
 		k.Login = []string{operator.user, operator.password}
 	}
-	kinds := slices.Repeat([]harness.Kind{k}, r.setup.shards*r.setup.copies)
 	if r.has("TLS") {
 		files := harness.NewTLSFiles(r.t)
 		r.tls = files.Authority.Client(&testkit.Cert{Name: "client"})
-		for i := range kinds {
-			kinds[i] = k.With(files.Settings()...).With("tls-port " + harness.FreePort(r.t))
-		}
+		k = k.With(files.Settings()...)
 	}
-	return kinds
+	return k
+}
+
+// newKind returns the configuration of one more server.
+func (r *run) newKind() harness.Kind {
+	k := r.common
+	if r.has("TLS") {
+		k = k.With("tls-port " + harness.FreePort(r.t))
+	}
+	if r.has("container") {
+		k = confine(r.t, k)
+	}
+	return k
 }
 
 // awaitEvidence waits until the load has put each feature to work.
 func (r *run) awaitEvidence() {
 	const maxWaits = 2000 // in which the clients write many times maxmemory
+	for waits := 0; r.has("container") && !r.isFull.Load(); waits++ {
+		if waits == maxWaits {
+			r.t.Fatal("no server has refused a write or evicted a key, want a full one")
+		}
+		r.awaitProgress()
+	}
 	for _, f := range r.features {
 		takesMinutes := f.evidence == "evicted_keys" && r.has("tier") && r.isSharded() // to fill so many tiers
 		if f.evidence == "" || takesMinutes {

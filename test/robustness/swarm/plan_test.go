@@ -23,6 +23,9 @@ type condition func(*plan) bool
 
 func with(feature string) condition { return func(p *plan) bool { return p.has(feature) } }
 
+// mayRaiseLimit is the condition of the events that need more memory than the applications have.
+func mayRaiseLimit(p *plan) bool { return !p.has("container") }
+
 // newPlan returns the plan of a seed, less the rows that are named in without.
 func newPlan(seed uint64, without ...string) *plan {
 	p := &plan{seed: seed, setup: setups[seed%uint64(len(setups))]}
@@ -81,6 +84,12 @@ func (p *plan) names() []string {
 		names = append(names, e.name)
 	}
 	return names
+}
+
+// hasRows reports whether the plan has all rows in a list that is separated by commas.
+func (p *plan) hasRows(list string) bool {
+	isMissing := func(name string) bool { return name != "" && !slices.Contains(p.names(), name) }
+	return !slices.ContainsFunc(strings.Split(list, ","), isMissing)
 }
 
 func TestSampleUsesEveryRow(t *testing.T) {

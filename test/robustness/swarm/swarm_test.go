@@ -20,6 +20,7 @@ import (
 var (
 	seedFlag     = flag.Uint64("seed", 0, "run only this seed, or with -duration begin at it")
 	durationFlag = flag.Duration("duration", 0, "run consecutive seeds for so long")
+	withFlag     = flag.String("with", "", "with -duration, run only the plans that have these rows, separated by commas")
 	withoutFlag  = flag.String("without", "", "leave out these features, applications and events, separated by commas")
 )
 
@@ -35,7 +36,9 @@ func TestSwarm(t *testing.T) {
 	case duration > 0:
 		seed := cmp.Or(*seedFlag, 1+rng.NewRandom().Uint64n(1e9))
 		for began := time.Now(); time.Since(began) < duration; seed++ {
-			runSeeds(t, seed)
+			if newPlan(seed).hasRows(*withFlag) {
+				runSeeds(t, seed)
+			}
 		}
 	case *seedFlag != 0:
 		runSeeds(t, *seedFlag)
@@ -58,6 +61,7 @@ type run struct {
 
 	// Only the test's goroutine uses these fields.
 	servers
+	common    harness.Kind
 	choices   *rng.Source // for the details of events
 	maxMemory string      // the current setting
 	clients   []*client
@@ -72,6 +76,8 @@ type run struct {
 	replacedPasswords atomic.Int64
 	// admissions has a key for each request that the rate limiter has counted.
 	admissions sync.Map
+	// isFull says that the hoarder has reached the limit on data.
+	isFull atomic.Bool
 }
 
 func (p *plan) execute(t *testing.T) {
@@ -88,12 +94,21 @@ func (p *plan) execute(t *testing.T) {
 		r.awaitProgress()
 	}
 	t.Log(time.Now().Format(time.StampMilli), "comparison of all copies")
-	r.whilePaused(r.compareAllCopies)
+	if p.has("container") {
+		r.startAllAgain()
+	} else {
+		r.whilePaused(r.compareAllCopies)
+	}
 	r.awaitProgress()
 }
 
 func (r *run) startServers() {
-	r.servers = r.setup.start(r.t, r.kinds())
+	r.common = r.commonKind()
+	var kinds []harness.Kind
+	for range r.setup.shards * r.setup.copies {
+		kinds = append(kinds, r.newKind())
+	}
+	r.servers = r.setup.start(r.t, kinds)
 	r.settle()
 	for _, n := range r.nodes() {
 		r.addrs = append(r.addrs, net.JoinHostPort(n.Host, clientPort(n)))
@@ -101,6 +116,9 @@ func (r *run) startServers() {
 	}
 	if r.has("index") {
 		r.primary(0).Run(createIndex)
+	}
+	if r.has("container") {
+		r.primary(0).Run(createHoardIndex)
 	}
 	if r.has("users") {
 		r.replacePasswords()

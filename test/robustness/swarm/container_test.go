@@ -1,0 +1,133 @@
+package swarm
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// The size of a container, and the maxmemory that the operator's manual advises for it.
+const (
+	containerSize = 128 << 20
+	advisedMemory = "64mb"
+)
+
+// confine returns k in a memory cgroup of its own. Without the rights for that, the server only knows of the limit.
+func confine(t *testing.T, k harness.Kind) harness.Kind {
+	testkit.SkipUnderRace(t, "its shadow memory fits in no container")
+	if err := harness.CheckCgroups(); err != nil {
+		t.Logf("the kernel does not enforce the limit: %v", err)
+		return k.With(fmt.Sprint("memory-limit ", containerSize))
+	}
+	g := harness.NewCgroup(t, containerSize)
+	t.Cleanup(func() {
+		if g.Kills() > 0 {
+			t.Error("the kernel has killed a server, want it to stay within its container")
+		}
+	})
+	return g.Confine(k)
+}
+
+// state is what all copies of a shard must hold.
+type state struct {
+	digest     string
+	keys, docs int64
+}
+
+// startAllAgain checks that servers with the same settings and limit can load and follow what each shard holds.
+func (r *run) startAllAgain() {
+	r.inRound.Lock()
+	defer r.inRound.Unlock()
+	for shard := range r.setup.shards {
+		primary := r.primary(shard)
+		want := restingState(primary)
+		expectAll := func(when string) {
+			for _, n := range r.copiesOf(shard) {
+				n.AwaitOffsetOf(r.primary(shard))
+				r.expectState(when, n, want)
+			}
+		}
+		expectAll("at the end")
+
+		loaded := r.startFromSnapshot(primary)
+		r.expectState("from the snapshot", loaded, want)
+		r.expectIndex("from the snapshot", loaded, want)
+		loaded.Kill()
+
+		replica := harness.StartMember(r.t, r.newKind())
+		replica.ReplicaOf(clientPort(primary))
+		replica.AwaitOffsetOf(primary)
+		r.expectState("as a new replica", replica, want)
+		r.expectIndex("as a new replica", replica, want)
+		replica.Kill()
+
+		if g, ok := r.servers.(groups); ok {
+			follower := g.Groups[shard].Followers()[0]
+			follower.Kill()
+			follower.Wipe()
+			follower.Restart()
+			r.settle()
+			expectAll("with a new follower")
+		}
+		for _, n := range r.copiesOf(shard) {
+			r.restart(n)
+			r.settle()
+		}
+		expectAll("from the log")
+		if !r.isSharded() { // or the query would cover all shards
+			r.expectIndex("from the log", r.primary(shard), want)
+		}
+	}
+}
+
+// restingState waits until a paused primary has no more keys to expire or to evict.
+func restingState(n *harness.Node) (s state) {
+	expiresSoon := func(key string) bool { return n.Do("PTTL", key).Int() < dayMillis/2 }
+	n.Await("the end of the brief keys", func() bool {
+		return !slices.ContainsFunc(n.Do("KEYS", "*"+brief+"*").Texts(), expiresSoon)
+	})
+	n.Await("the end of eviction", func() bool {
+		info := n.Info()
+		isOver := info.Int(n.T(), "sigrun_memory_data_bytes") > info.Int(n.T(), "maxmemory")
+		return !isOver || info["maxmemory_policy"] == "noeviction" || info.Parts("db0")["expires"] == "0"
+	})
+	docs := n.Do("KEYS", hoardedDocs+"*").Elems
+	return state{digest: n.Digest(), keys: n.Do("DBSIZE").Int(), docs: int64(len(docs))}
+}
+
+func (r *run) startFromSnapshot(source *harness.Node) *harness.Node {
+	source.AwaitReply("BGSAVE", "+Background")
+	source.AwaitSaves()
+	dir, name := r.t.TempDir(), setting(source, "dbfilename")
+	testkit.NoError(r.t, os.Link(filepath.Join(setting(source, "dir"), name), filepath.Join(dir, name)))
+	n := r.newKind().Start(r.t, "dir "+testkit.Quote(dir), "appendonly no")
+	n.AwaitField("loading", "0")
+	return n
+}
+
+func (r *run) expectState(when string, n *harness.Node, want state) {
+	digest, info := n.Digest(), n.Info()
+	r.t.Logf("%s %s: port %s has %s keys in %s bytes", time.Now().Format(time.StampMilli), when, n.Port,
+		info.Parts("db0")["keys"], info["sigrun_memory_data_bytes"])
+	if digest != want.digest {
+		r.t.Fatalf("%s: port %s has the digest %s and has evicted %s keys, want %s for %d keys",
+			when, n.Port, digest, info["evicted_keys"], want.digest, want.keys)
+	}
+}
+
+func (r *run) expectIndex(when string, n *harness.Node, want state) {
+	n.Await("the index", func() bool {
+		indexing, _ := n.Run("FT.INFO hoard").Get("indexing")
+		return indexing.Text == "0"
+	})
+	found := n.Do("FT.SEARCH", "hoard", "@n:[0 +inf]", "LIMIT", "0", "0", "TIMEOUT", "0").Elems[0].Int()
+	if found != want.docs {
+		r.t.Fatalf("%s: port %s finds %d documents, want %d", when, n.Port, found, want.docs)
+	}
+}
