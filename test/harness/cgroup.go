@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	cgroupMount  = "/sys/fs/cgroup"
+	// CgroupMount is the folder of the root cgroup.
+	CgroupMount  = "/sys/fs/cgroup"
 	cgroupPrefix = "sigrun-test-" // followed by the process ID of the test
 )
 
@@ -83,18 +84,18 @@ func findParent() (Cgroup, error) {
 	if err != nil {
 		return "", err
 	}
-	unified := cgroupMount
+	unified := CgroupMount
 	for line := range strings.Lines(string(text)) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, path, _ := strings.Cut(rest, ":")
 		if slices.Contains(strings.Split(controllers, ","), "memory") {
-			return Cgroup(filepath.Join(cgroupMount, "memory", path)), nil
+			return Cgroup(filepath.Join(CgroupMount, "memory", path)), nil
 		}
 		if controllers == "" {
-			unified = filepath.Join(cgroupMount, path)
+			unified = filepath.Join(CgroupMount, path)
 		}
 	}
-	for dir := unified; strings.HasPrefix(dir, cgroupMount); dir = filepath.Dir(dir) {
+	for dir := unified; strings.HasPrefix(dir, CgroupMount); dir = filepath.Dir(dir) {
 		if slices.Contains(Cgroup(dir).words("cgroup.subtree_control"), "memory") {
 			return Cgroup(dir), nil
 		}
@@ -129,6 +130,15 @@ func (g Cgroup) SetLimit(limit int) error {
 		return nil
 	}
 	return errors.New("the machine has swap, and the kernel cannot limit it")
+}
+
+// RemoveLimit undoes SetLimit.
+func (g Cgroup) RemoveLimit() error {
+	if g.IsV2() {
+		return os.WriteFile(g.File("memory.max"), []byte("max"), 0o644)
+	}
+	_ = g.Write("memory.memsw.limit_in_bytes", -1) // the file may not exist
+	return g.Write("memory.limit_in_bytes", -1)
 }
 
 // Confine returns k with its process in the cgroup from the first instruction on.

@@ -5,6 +5,7 @@
 //   - A [Fleet] is a primary with its replicas, a [Cluster] is a cluster, a [SentinelGroup] is servers under
 //     Sentinels, and a [Group] is a quorum group. Each is ready for use when its constructor returns.
 //   - A [Proxy] stands in front of a server, and holds back, changes or cuts its traffic.
+//   - A [Cgroup] holds a server to a limit on its memory.
 //
 // [Node.Info] reads INFO into a [testkit.Info]. Package workload writes random data of all types, and compares it.
 //

@@ -19,12 +19,12 @@ func TestLimits(t *testing.T) {
 
 // startIn starts a server without maxmemory.
 func (tr *trial) startIn(b *box) *server {
-	return tr.adopt(b.confine(tr.kind()).Start(tr, "maxmemory 0"))
+	return tr.adopt(b.Confine(tr.kind()).Start(tr, "maxmemory 0"))
 }
 
 func (tr *trial) newUnlimitedBox() *box {
 	b := tr.newBox(tr.limit)
-	testkit.NoError(tr, b.removeLimit())
+	testkit.NoError(tr, b.RemoveLimit())
 	return b
 }
 
@@ -51,7 +51,7 @@ func (s *server) expectFull(want bool) {
 func lateLimit(tr *trial) {
 	b := tr.newUnlimitedBox()
 	s := tr.startIn(b)
-	testkit.NoError(tr, b.setLimit(tr.limit))
+	testkit.NoError(tr, b.SetLimit(tr.limit))
 	s.awaitLimit(tr.limit)
 	s.expectFull(true)
 }
@@ -60,7 +60,7 @@ func removedLimit(tr *trial) {
 	b := tr.newBox(tr.limit)
 	s := tr.startIn(b)
 	s.expectFull(true)
-	testkit.NoError(tr, b.removeLimit())
+	testkit.NoError(tr, b.RemoveLimit())
 	s.awaitLimit(0)
 	s.expectFull(false)
 }
@@ -68,12 +68,12 @@ func removedLimit(tr *trial) {
 // removedLimitOfTier takes from a tier the only limit that it has.
 func removedLimitOfTier(tr *trial) {
 	b := tr.newBox(tr.limit)
-	s := tr.adopt(b.confine(tr.kind()).Start(tr, "tier-dir tier"))
+	s := tr.adopt(b.Confine(tr.kind()).Start(tr, "tier-dir tier"))
 	s.Expect("+OK", "CONFIG", "SET", "maxmemory", "0")
 	first := noise(largeSize)
 	s.write([]string{"SET", largeKey, first})
 	s.expectFull(false)
-	testkit.NoError(tr, b.removeLimit())
+	testkit.NoError(tr, b.RemoveLimit())
 	s.awaitLimit(0)
 	s.expectFull(false)
 	if s.Do("GET", largeKey).Text != first {
@@ -83,10 +83,10 @@ func removedLimitOfTier(tr *trial) {
 
 func highLimit(tr *trial) {
 	b := tr.newUnlimitedBox()
-	if !b.isV2() {
+	if !b.IsV2() {
 		tr.Skip(noVersion2)
 	}
-	testkit.NoError(tr, b.write("memory.high", tr.limit))
+	testkit.NoError(tr, b.Write("memory.high", tr.limit))
 	s := tr.startIn(b)
 	s.awaitLimit(tr.limit)
 	s.expectFull(true)

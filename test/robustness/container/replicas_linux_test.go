@@ -228,7 +228,7 @@ func startGroup(tr *trial) (group *harness.Group, leader *server) {
 	boxes := repeat(3, func() *box { return tr.newBox(tr.limit) })
 	var kinds []harness.Kind
 	for _, b := range boxes {
-		kinds = append(kinds, b.confine(tr.kind().With(harness.GroupSettings...)))
+		kinds = append(kinds, b.Confine(tr.kind().With(harness.GroupSettings...)))
 	}
 	group = harness.StartGroup(tr, kinds...)
 	for i, member := range group.Members {

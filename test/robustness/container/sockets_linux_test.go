@@ -132,9 +132,9 @@ func neighbours(tr *trial) {
 	s := tr.withOwnCode().start().fillWithLarge()
 	s.outlast(func() {
 		own := cgroupOf(tr, os.Getpid())
-		testkit.NoError(tr, cgroupOf(tr, s.Number("process_id")).write("cgroup.procs", os.Getpid()))
+		testkit.NoError(tr, cgroupOf(tr, s.Number("process_id")).Write("cgroup.procs", os.Getpid()))
 		clients := repeat(150, func() *testkit.Client { return tr.dial(s.plain()) })
-		testkit.NoError(tr, own.write("cgroup.procs", os.Getpid()))
+		testkit.NoError(tr, own.Write("cgroup.procs", os.Getpid()))
 		for _, c := range clients {
 			testkit.NoError(tr, c.TrySend([]string{"GET", largeKey}))
 			s.write([]string{"PING"})

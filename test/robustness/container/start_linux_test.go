@@ -255,7 +255,7 @@ func (data files) expectRefusal(tr *trial) *server {
 
 // failToStart returns the log of a server that must exit with an error.
 func failToStart(tr *trial, settings []string) string {
-	k := tr.newBox(tr.limit).confine(tr.kind().With(settings...))
+	k := tr.newBox(tr.limit).Confine(tr.kind().With(settings...))
 	program := testkit.Program{Name: k.Name, Command: k.Command(tr)}
 	process, err := program.TryStart(tr, harness.Options(tr, k.Settings...)...)
 	if !errors.Is(err, testkit.ErrExited) || process.State().ExitCode() <= 0 {

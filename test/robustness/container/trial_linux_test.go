@@ -75,7 +75,7 @@ func (tr *trial) kind() harness.Kind {
 // start starts a server in a container of its own.
 func (tr *trial) start(settings ...string) *server {
 	box := tr.newBox(tr.limit)
-	s := tr.adopt(box.confine(tr.kind()).Start(tr, settings...))
+	s := tr.adopt(box.Confine(tr.kind()).Start(tr, settings...))
 	box.watch(s)
 	return s
 }
@@ -114,7 +114,7 @@ func (tr *trial) every(interval time.Duration, f func()) {
 
 // box is a cgroup, and what has been seen of the server in it.
 type box struct {
-	cgroup
+	harness.Cgroup
 	tr     *trial
 	server *server // nil until watch
 
@@ -125,7 +125,7 @@ type box struct {
 
 // newBox returns an empty container. It reports when the test ends, so also after a kill has ended the cell early.
 func (tr *trial) newBox(limit int) *box {
-	b := &box{cgroup: newCgroup(tr, limit), tr: tr}
+	b := &box{Cgroup: harness.NewCgroup(tr, limit), tr: tr}
 	tr.every(50*time.Millisecond, b.samplePeak)
 	tr.Cleanup(b.report)
 	return b
@@ -147,13 +147,13 @@ func (b *box) watch(s *server) {
 func (b *box) samplePeak() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if used := b.used(); used > b.peak {
+	if used := b.Used(); used > b.peak {
 		b.peak, b.atPeak = used, b.latest
 	}
 }
 
 func (b *box) report() {
-	if b.kills() > 0 {
+	if b.Kills() > 0 {
 		b.tr.Errorf("%s", killedMessage)
 	}
 	refused := "nothing"

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -92,6 +93,10 @@ func restingState(n *harness.Node) (s state) {
 	n.Await("the end of the brief keys", func() bool {
 		return !slices.ContainsFunc(n.Do("KEYS", "*"+brief+"*").Texts(), expiresSoon)
 	})
+	// A digest includes the expired keys until they are deleted, which SCAN does.
+	for cursor := ""; cursor != "0"; {
+		cursor = n.Run("SCAN %s MATCH *%s* COUNT 10000", cmp.Or(cursor, "0"), brief).Elems[0].Text
+	}
 	n.Await("the end of eviction", func() bool {
 		info := n.Info()
 		isOver := info.Int(n.T(), "sigrun_memory_data_bytes") > info.Int(n.T(), "maxmemory")
