@@ -79,9 +79,11 @@ func cachePages(c *client) {
 	}
 }
 
-// produceJobs queues the numbers from 1 on. Its script is idempotent, and bounds the queue.
+// produceJobs queues the numbers from 1 on. Its script is idempotent, and bounds the queue. Without its first
+// line, a replica that lags would run it.
 func produceJobs(c *client) {
-	const push = `local last = tonumber(redis.call('GET', KEYS[1]) or 0)
+	const push = `#!lua
+		local last = tonumber(redis.call('GET', KEYS[1]) or 0)
 		if last + 1 ~= tonumber(ARGV[1]) or redis.call('LLEN', KEYS[2]) >= 100 then return last end
 		redis.call('RPUSH', KEYS[2], ARGV[1])
 		return redis.call('INCR', KEYS[1])`
@@ -125,10 +127,15 @@ func scanKeys(c *client) {
 
 // scan returns the application's keys. Only a group lets a cursor outlast its connection.
 func scan(c *client) (keys []string) {
+	count := 500
+	if c.run.has("container") {
+		count = 20_000 // there may be a million keys
+	}
 	for cursor := "0"; ; {
 		conn := c.conn
 		// EXISTS is refused unless the server still has the slot.
-		replies, err := c.call(command("SCAN", cursor, "MATCH", c.key("*"), "COUNT", 500), command("EXISTS", c.key()))
+		step := command("SCAN", cursor, "MATCH", c.key("*"), "COUNT", count)
+		replies, err := c.call(step, command("EXISTS", c.key()))
 		if c.conn != conn && c.run.setup.name != "group" {
 			return scan(c)
 		}

@@ -118,5 +118,12 @@ func (r *run) runSlowScript() {
 	key := oneOf(r.choices, declaredKey, builtKey)
 	script := "redis.call('SET', " + key + ", ARGV[1]) " + spin(millis)
 	end := strconv.FormatInt(time.Now().UnixMilli()+millis, 10)
-	r.primary(r.shardOf(slowScriptEnd)).Do("EVAL", script, "1", slowScriptEnd, end)
+	primary := r.primary(r.shardOf(slowScriptEnd))
+	primary.Await("room for the script", func() bool {
+		reply := primary.Try("EVAL", script, "1", slowScriptEnd, end)
+		if reply.IsError() && (reply.Cause() != "OOM" || !r.has("container")) {
+			r.t.Fatalf("got %s for a slow script, want no error", reply)
+		}
+		return !reply.IsError()
+	})
 }

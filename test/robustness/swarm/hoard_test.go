@@ -89,8 +89,13 @@ func hoard(c *client) {
 			c.idle()
 			h.makeRoom()
 		}
-		if c.run.isFull.Load() && c.random.Uint64n(3) == 0 {
+		if !c.run.isFull.Load() {
+			continue
+		}
+		for range 10 { // leaves the server to the other applications
 			c.idle()
+		}
+		if oneOf(c.random, true, false) {
 			h.editMany()
 		}
 	}

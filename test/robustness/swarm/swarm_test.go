@@ -25,7 +25,7 @@ var (
 )
 
 // sample is a few short plans that together use every row of the tables.
-var sample = []uint64{1985, 391, 1257, 2218, 2469, 20}
+var sample = []uint64{1985, 391, 1257, 2218, 2469, 20, 2651}
 
 func TestSwarm(t *testing.T) {
 	duration := *durationFlag
