@@ -61,7 +61,7 @@ func (v *evictor) Free(h helper, step memory.Step, c memory.Caller, goal int64, 
 		v.reclaimer.Assist(h.tx, v.timeFor(c, true), c.Replays() && v.s.limiter.Exhausted())
 		return memory.Done
 	case step == memory.Compress:
-		return v.compressor.Shrink(h.tx, c, goal, v.timeFor(c, hurry))
+		return v.compress(h, c, goal, hurry)
 	case step == memory.Evict:
 		return v.evict(h, c, goal)
 	case c.Replays():
@@ -127,6 +127,17 @@ func (v *evictor) timeFor(c memory.Caller, hurry bool) time.Duration {
 		return time.Duration(500_000 * math.Pow(1.15, float64(t-10)))
 	}
 	return math.MaxInt64
+}
+
+// compress takes the step memory.Compress. A replay turns to the tier once a search has found nothing more in memory.
+func (v *evictor) compress(h helper, c memory.Caller, goal int64, hurry bool) memory.Result {
+	result := v.compressor.Shrink(h.tx, c, goal, v.timeFor(c, hurry))
+	if result == memory.Spent && c.Replays() && v.offloader != nil && v.compressor.Exhausted() {
+		if u := v.Usage(h); v.offloader.Repack(h.tx, &u) {
+			return memory.Working
+		}
+	}
+	return result
 }
 
 // evict takes the step memory.Evict.

@@ -47,6 +47,9 @@ func (c *Compressor) Compressible(u *memory.Usage) bool {
 	return c.enabled() && s.stage.Load() < inVain
 }
 
+// Exhausted reports whether compression is on, and a search has found nothing more to gain in memory.
+func (c *Compressor) Exhausted() bool { return c.enabled() && c.search.stage.Load() == inVain }
+
 // Search starts a search that aims at goal bytes in use, unless one is running or has been in vain. The event fires
 // when it has saved something or has ended.
 func (c *Compressor) Search(goal int64) event.Event {

@@ -7,6 +7,7 @@
 //	policy.go   pure functions from measurements to decisions
 //	offload.go  taking the measurements, and the API for the server
 //	worker.go   the goroutine that carries out the decisions
+//	repack.go   making room in a full tier, for a replay
 package offload
 
 import (
@@ -47,6 +48,7 @@ type Offloader struct {
 	periodStart clock.Atomic[clock.Mono] // when the current read period began, by opt.Clock.Mono
 	rotatedAt   clock.Mono               // when Check last rotated the read latency histogram, by opt.Clock.Mono
 	progress    event.Signal             // the worker fires progress after each step
+	repacking   repacking
 
 	wake    event.Wakeup
 	cancel  context.CancelFunc

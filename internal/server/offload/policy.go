@@ -110,9 +110,10 @@ func (m measurements) sparedBytes() int64 {
 }
 
 // bypassMemory reports whether loaders should write values straight to the disk. The margin is two batches, because
-// the worker's last batch may free up to one batch too much.
+// the worker's last batch may free up to one batch too much. The room that Repack makes in a full tier is left to the
+// worker, which fills it with frames.
 func (m measurements) bypassMemory() bool {
-	return m.excess() > -2*m.batchSize() && m.writeState == stats.TierOK && m.diskFree > 0
+	return m.excess() > -2*m.batchSize() && m.writeState == stats.TierOK && m.diskFree >= 2*m.batchSize()
 }
 
 // recallBudget is how many bytes of cold values reads may bring back to memory until the next measurement.

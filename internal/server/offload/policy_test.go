@@ -76,7 +76,7 @@ func TestPublishedDecisions(t *testing.T) {
 		"near the watermark":  {inMB{used: 89, diskFree: 2}, decisions{healthy, 2 * mb, 6.5 * mb, true}},
 		"a batch too much":    {inMB{used: 101, diskFree: 2}, decisions{healthy, 2 * mb, mb, true}},
 		"far too much":        {inMB{used: 102, diskFree: 2}, decisions{healthy, 2 * mb, 0, true}},
-		"nearly full":         {inMB{used: 100, diskFree: 1}, decisions{full, mb, mb, true}},
+		"nearly full":         {inMB{used: 100, diskFree: 1}, decisions{full, mb, mb, false}},
 		"full":                {inMB{used: 100}, decisions{full, 0, mb, false}},
 		"overfull":            {inMB{used: 100, diskFree: -1}, decisions{full, 0, 0, false}},
 		"values can make way": {inMB{used: 100, fixed: 90, diskFree: 9}, decisions{keysFill, 9 * mb, mb, true}},

@@ -62,6 +62,16 @@ func (x *Transfer) addPlain(part *partition, table int, k Key, o value.Object) b
 	return true
 }
 
+// addCold adds the cold value o for recalling.
+func (x *Transfer) addCold(ks *Keyspace, part *partition, table int, o value.Object) {
+	if x.read == nil {
+		x.read = ks.Tier.store.NewBatch()
+	}
+	x.read.Add(o.Handle())
+	x.handles = append(x.handles, o.Handle())
+	x.addItem(part, table, KeyOf(o.Rec.Key()), o.ColdLength())
+}
+
 // Wait writes or reads the values. It needs no worker lock. After an error the caller must Reset x.
 func (x *Transfer) Wait(store *tier.Store) (err error) {
 	if x.read != nil {
@@ -239,12 +249,7 @@ func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	h.found = h.laps
 	return h.step(t, func(part *partition, table int, o value.Object) (movable, more bool) {
 		if o.Cold() && x.Bytes+int64(o.ColdLength()) <= want {
-			if x.read == nil {
-				x.read = h.ks.Tier.store.NewBatch()
-			}
-			x.read.Add(o.Handle())
-			x.handles = append(x.handles, o.Handle())
-			x.addItem(part, table, KeyOf(o.Rec.Key()), o.ColdLength())
+			x.addCold(h.ks, part, table, o)
 		}
 		return h.ks.mayOffload(h.ks.tableAt(part, table), table, o), true
 	})

@@ -17,6 +17,7 @@ import (
 //	tier.go        which values should be in memory
 //	offload.go     finding idle values, and replacing them by their stubs
 //	offloadnow.go  offloading values that need not be found
+//	repack.go      compressing cold values, to make room in a full tier
 //	cold.go        giving a command the cold values that it needs, and recalling them
 //	fetch.go       reading cold values ahead of their commands
 //	tierrestart.go keeping cold values across a planned restart
