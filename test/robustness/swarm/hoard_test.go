@@ -196,16 +196,18 @@ func (h *hoarder) seesEviction() bool {
 
 // makeRoom deletes lots until a write fits.
 func (h *hoarder) makeRoom() {
-	for fits := false; !fits; fits = h.send(command("SET", h.key("probe"), 1)) {
+	for fits := false; !fits; {
 		h.expect(len(h.lots) > 0, "a write is refused though the hoard is gone, want room")
 		i := int(h.random.Uint64n(uint64(len(h.lots))))
 		l := h.lots[i]
 		h.lots = slices.Delete(h.lots, i, i+1)
-		if keys := h.keysOf(l); l.trim != "" {
+		keys := h.keysOf(l)
+		if l.trim != "" {
 			h.send(onKey(l.trim, keys[0]))
 		} else {
 			h.send(append(command("DEL"), keys...))
 		}
+		fits = h.send(command("SET", h.key("probe"), 1))
 	}
 }
 

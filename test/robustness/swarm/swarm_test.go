@@ -20,12 +20,12 @@ import (
 var (
 	seedFlag     = flag.Uint64("seed", 0, "run only this seed, or with -duration begin at it")
 	durationFlag = flag.Duration("duration", 0, "run consecutive seeds for so long")
-	withFlag     = flag.String("with", "", "with -duration, run only the plans that have these rows, separated by commas")
+	withFlag     = flag.String("with", "", "with -duration, run only plans with these rows, separated by commas")
 	withoutFlag  = flag.String("without", "", "leave out these features, applications and events, separated by commas")
 )
 
 // sample is a few short plans that together use every row of the tables.
-var sample = []uint64{1985, 391, 1257, 2218, 2469, 20, 2651}
+var sample = []uint64{1985, 391, 1257, 2218, 2469, 20, 1010}
 
 func TestSwarm(t *testing.T) {
 	duration := *durationFlag
