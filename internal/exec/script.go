@@ -35,6 +35,7 @@ type Script struct {
 	noEffects bool
 	busy      bool
 	starved   bool // see Starved
+	tooLong   bool // the last reply exceeded lua-memory-limit, which is an ordinary error
 	killState atomic.Int32
 }
 
@@ -114,9 +115,9 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		return nil, errScriptKilled
 	}
 	out := sc.frame.ctx.W
-	out.Buf = out.Buf[:0]
+	out.Buf, sc.tooLong = out.Buf[:0], false
 	sc.run(spec, argv)
-	if sc.frame.ctx.Outcome.Starved && sc.starve() {
+	if sc.frame.ctx.Outcome.Starved && !sc.tooLong && sc.starve() {
 		return nil, budget.ErrMemory
 	}
 	if sc.w.messages.publisher.Postponed() >= maxPostponed {
@@ -140,7 +141,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return spec, errArityInScript
 	case spec.Is(command.NoScript) && !sc.allowedByDebug(spec, argv):
 		return spec, errNoScript
-	case spec.Is(command.DenyOOM) && sc.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
+	case sc.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed && sc.w.admission.NeedsRoom(spec):
 		err = command.ErrOOM
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnlyScript
@@ -243,8 +244,8 @@ func (sc *Script) Propagate(toAOF, toReplicas bool) {
 // it anyway.
 func (sc *Script) mayGrow(size int) bool {
 	luaLimit := sc.w.engine.Config.Int(config.LuaMemoryLimit)
-	tooLong := luaLimit > 0 && int64(size) > luaLimit && !command.OwesReply(&sc.frame.ctx, size)
-	return !tooLong && sc.frame.mayGrowOnHeap(size)
+	sc.tooLong = luaLimit > 0 && int64(size) > luaLimit && !command.OwesReply(&sc.frame.ctx, size)
+	return !sc.tooLong && sc.frame.mayGrowOnHeap(size)
 }
 
 // Allowed reports whether the user may run a command line. known is false if there is no

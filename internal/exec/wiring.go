@@ -109,6 +109,12 @@ func (w *worker) TierFails() bool { return w.engine.Host.Tier.State() == stats.T
 // NoRoom implements admission.Worker.
 func (w *worker) NoRoom() bool { return w.engine.Limiter.NoRoom(w.engine.Host.Meter.Limited) }
 
+// Strained implements admission.Worker.
+func (w *worker) Strained() bool {
+	usage := w.engine.Memory.Usage()
+	return usage.Strained() && w.engine.Keyspace.Compression.Codec.Stats.Frames.Load() > 0
+}
+
 // DiskError implements admission.Worker.
 func (w *worker) DiskError() error { return w.engine.Persistence.DiskError() }
 

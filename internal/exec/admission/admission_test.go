@@ -34,6 +34,7 @@ func newRig(t *testing.T) *rig {
 
 func (r *rig) MakeRoom(*admission.Request) (bool, *command.Wait) { return r.makeRoom() }
 func (r *rig) TierFails() bool                                   { return false }
+func (r *rig) Strained() bool                                    { return false }
 func (r *rig) NoRoom() bool                                      { return false }
 func (r *rig) DiskError() error                                  { return command.ReplyError("MISCONF") }
 func (r *rig) ScriptAccess(*command.Spec, [][]byte) command.Flag { return 0 }

@@ -46,6 +46,8 @@ type Worker interface {
 	TierFails() bool
 	// NoRoom reports whether the container's limit allows no more data.
 	NoRoom() bool
+	// Strained reports whether the server has compressed values, and its data has used up the margin.
+	Strained() bool
 	// DiskError returns the reply to a write while the server is in state.DiskError.
 	DiskError() error
 	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.

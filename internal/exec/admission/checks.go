@@ -96,12 +96,21 @@ func checkMemory(c *Checker, r *Request) error {
 	c.roomWait = wait
 	switch {
 	case enough:
-	case wait != nil && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
+	case wait != nil && (r.Any(command.MayReplicate) && !r.Spec.Is(command.PubSub) || c.needsRoom(r)):
 		return wait
-	case r.Any(command.DenyOOM), r.Any(command.MayAddData) && c.worker.NoRoom():
+	case c.needsRoom(r), r.Any(command.MayAddData) && c.worker.NoRoom():
 		return command.ErrOOM
 	}
 	return nil
+}
+
+func (c *Checker) needsRoom(r *Request) bool { return r.Any(command.DenyOOM) || c.NeedsRoom(r.Spec) }
+
+// NeedsRoom reports whether a command is refused above maxmemory. A hash whose fields expire cannot be compressed, so
+// HEXPIRE and the like may add the whole size of their hash. They get the margin, and no more.
+func (c *Checker) NeedsRoom(spec *command.Spec) bool {
+	expiresFields := spec.Is(command.MayAddData) && spec.Categories&command.CatHash != 0
+	return spec.Is(command.DenyOOM) || expiresFields && c.worker.Strained()
 }
 
 // AdmitRecall is an extra check for an admitted request that turns out to need cold values. A write such as LPOP may

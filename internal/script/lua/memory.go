@@ -106,9 +106,8 @@ func (st *State) Collect() {
 	}
 }
 
-// limitError notes that the script has reached MemoryLimit, and returns its error.
+// limitError is the error of a script that has reached MemoryLimit.
 func (st *State) limitError() Value {
-	st.Starved = true
 	return String(MemoryError(cmp.Or(st.LimitName, "the limit"), st.MemoryLimit).Error())
 }
 

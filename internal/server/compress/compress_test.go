@@ -235,6 +235,24 @@ func TestFullCacheEvictsForValuesInUse(t *testing.T) {
 	}
 }
 
+// A hash whose fields expire cannot be compressed.
+func TestExpiringFieldsStayNearTheLimit(t *testing.T) {
+	testkit.Slow(t)
+	c := start(t, limited...).Dial(t)
+	for n := range pages {
+		c.MustDo("HSET", strconv.Itoa(n), "page", page(n))
+	}
+	refused := 0
+	for n := range pages {
+		if c.Do("HEXPIRE", strconv.Itoa(n), "9999", "FIELDS", "1", "page").IsError() {
+			refused++
+		}
+	}
+	if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak+64<<10 || refused == 0 || refused == pages {
+		t.Errorf("%d refusals and %d bytes of data; want some, and at most %d", refused, data, dataPeak+64<<10)
+	}
+}
+
 // One script can read all values between two checks of the free memory.
 func TestReadsSpendTheFreeMemoryOnce(t *testing.T) {
 	const keys = 20

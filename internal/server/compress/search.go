@@ -87,6 +87,10 @@ func (w *worker) searchRound() bool {
 			s.progress.Fire()
 		}
 		trained = w.train(false) || trained
+		// The sweep has skipped the partitions of a slow command, so this round proves nothing.
+		if stall := w.opt.Keyspace.PartitionStall(); stall.Exists() && w.state.Rounds() > end {
+			return event.Wait(w.ctx, stall)
+		}
 	}
 	u := w.opt.Usage()
 	if !w.train(true) && !trained && w.codec.Stats.Saved()-savedBefore < u.Headroom() {

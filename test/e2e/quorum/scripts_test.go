@@ -60,3 +60,13 @@ func TestScriptCommandsWaitLikeWrites(t *testing.T) {
 	leader.Do("CLIENT", "UNPAUSE")
 	leader.AwaitField("blocked_clients", "0")
 }
+
+// lua-memory-limit gives the same error each time, so a job that retries would depose one leader after another.
+func TestScriptMayHandleItsOwnMemoryLimit(t *testing.T) {
+	k := harness.Sigrun.With("lua-memory-limit 1mb")
+	leader := harness.StartGroup(t, k, k, k).Leader()
+	leader.Do("SETRANGE", "large", "2000000", "x")
+	for _, tooMuch := range []string{"server.pcall('GET', 'large')", "pcall(string.rep, 'x', 2000000)"} {
+		leader.Expect(":7", "EVAL", "server.call('INCR', 'n'); "+tooMuch+"; return 7", "0")
+	}
+}
