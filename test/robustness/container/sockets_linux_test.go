@@ -83,12 +83,12 @@ func idleMonitors(tr *trial) {
 
 func unreadReplies(tr *trial) {
 	s := tr.withOwnCode().start().fillWithLarge()
-	s.outlast(func() { s.abandon(300, s.plain(), []string{"GET", largeKey}) })
+	s.outlast(func() { s.abandon(400, s.plain(), []string{"GET", largeKey}) })
 }
 
 func unreadSecureReplies(tr *trial) {
 	s, secure := tr.withOwnCode().startWithTLS()
-	s.fillWithLarge().outlast(func() { s.abandon(250, secure, []string{"GET", largeKey}) })
+	s.fillWithLarge().outlast(func() { s.abandon(400, secure, []string{"GET", largeKey}) })
 }
 
 // quitters leave their replies in sockets that belong to no client any more.
