@@ -30,8 +30,8 @@ import (
 // memory that the changed records and elements took at the start of the snapshot; a tighter bound would make writers
 // wait for the disk. A value that is saved as commands need not be contiguous.
 
-// freezeFrom is the number of elements from which a table is saved in slices instead of at once.
-// For values with ordered parts the threshold is value.FreezeFrom.
+// freezeFrom is the number of elements from which a table is saved in slices instead of at once. So is one
+// that takes pinFrom bytes. For values with ordered parts the threshold is value.FreezeFrom.
 const freezeFrom = 256
 
 // frozen is a large value that a snapshot saves in slices.
@@ -67,7 +67,7 @@ func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 		if ordered := class.Freeze(o); ordered != nil {
 			f = &frozen{ordered: ordered}
 		}
-	} else if table := o.Table(); table != nil && table.Len() >= freezeFrom {
+	} else if table := o.Table(); table != nil && (table.Len() >= freezeFrom || class.Outside(o) >= pinFrom) {
 		table.Freeze()
 		f, n = &frozen{table: table}, table.Len()
 	}

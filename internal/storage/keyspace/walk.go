@@ -257,11 +257,12 @@ func (c *Snapshot) saveText(f *frozen, put func(p []byte)) {
 func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 	var own, others []byte
 	var pos uint64
+	var done bool
 	c.Pacer.Run(func() bool {
 		part := c.lockHome(f)
-		own, pos = c.elements(f, part, pos, own[:0])
+		own, pos, done = c.elements(f, part, pos, own[:0])
 		f.buf, others = others[:0], f.buf
-		if pos == 0 {
+		if done {
 			f.table.Thaw()
 			delete(part.frozen, f.structure)
 		}
@@ -270,7 +271,7 @@ func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 		put(others)
 		c.ks.handedOff.Add(-int64(len(others)))
 		c.pause(f, put)
-		return pos != 0
+		return !done
 	})
 }
 
@@ -349,23 +350,27 @@ func (c *Snapshot) unlock() {
 	c.workerLock.Unlock()
 }
 
-// elements saves some elements of f from pos on.
-func (c *Snapshot) elements(f *frozen, part *partition, pos uint64, own []byte) (_ []byte, next uint64) {
-	size := 0
+// elements saves some elements of f from pos on. A bucket of large elements takes several calls.
+func (c *Snapshot) elements(f *frozen, part *partition, pos uint64, own []byte) (_ []byte, next uint64, done bool) {
+	size, isCut := 0, false
 	c.chosen = c.chosen[:0]
 	next = c.buckets(part, f.table.Scan, pos, func(refs []offheap.Ref) int {
 		for _, r := range refs {
-			if f.table.Take(part.heap, r) {
+			isCut = size >= pinFrom
+			if !isCut && f.table.Take(part.heap, r) {
 				c.chosen = append(c.chosen, r)
 				size += sizeOf(part.heap, r)
 			}
 		}
 		return size
 	})
+	if isCut {
+		next = pos
+	}
 	if len(c.chosen) > 0 && !c.aborted.Load() {
 		own = c.walker.Elements(own, f.key, f.class.Elements, part.heap, c.chosen, f.typ)
 	}
-	return own, next
+	return own, next, next == 0 && !isCut
 }
 
 // sizeOf is about how many bytes element r takes.
