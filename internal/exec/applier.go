@@ -192,7 +192,7 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 	}
 	run := a.pool.lead.runPreemptibly
 	tx := a.pool.lead.w.tx
-	tx.MakeRoom(memory.Stream)
+	tx.MakeRoom(memory.Stream, 0)
 	b.Commands = a.pool.lead.fetchCold(ahead, b.Commands)
 	commands := b.Commands[:a.pool.slow.quickPrefix(b.Commands)]
 	switch {

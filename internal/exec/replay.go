@@ -124,7 +124,7 @@ func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 		n, _ := aw.replayTurn(aw.fetchCold(&ahead, commands[done:])) // noteFailure stops no apply worker
 		done += n
 		ahead.advance(n)
-		w.tx.MakeRoom(memory.Loader)
+		w.tx.MakeRoom(memory.Loader, 0)
 	}
 	return done, nil
 }

@@ -60,7 +60,7 @@ func (u *Usage) Goal(a *Attempt) int64 {
 	case a.Caller == Stream: // or the least difference from the primary would have it compress the values in use
 		return u.MaxMemory + u.Headroom()
 	case a.Caller.Replays(): // it may be behind by as much, and a cache would evict that once it serves
-		return u.MaxMemory - u.Headroom()
+		return u.MaxMemory - u.Headroom() - a.Need
 	case a.Need > 0: // a large write may use the margin, but no more
 		return u.MaxMemory - u.Reserved - max(a.Need-u.Margin(), 0)
 	}
@@ -76,7 +76,7 @@ func (u *Usage) Next(a *Attempt) (next, awaited Step) {
 		return Run, 0
 	case results[Evict] == Done: // evicting cold keys has only made room on the disk
 		return runOrWait(u.Disk == 0 || u.diskKeepsUp(a), Offload)
-	case a.Need > 0 && a.Need > u.MaxMemory+u.Margin():
+	case a.Need > 0 && a.Need > u.MaxMemory+u.Margin() && !a.Caller.Replays():
 		return Refuse, 0 // before anything is evicted in vain
 	case results[Defragment] == Untried && u.mustDefragment(a.Caller):
 		return Defragment, 0
@@ -93,7 +93,7 @@ func (u *Usage) Next(a *Attempt) (next, awaited Step) {
 	case results[Evict] == Untried && u.mayEvict(a):
 		return Evict, 0
 	case results[Evict] == Working:
-		return runOrWait(a.Need == 0 || u.keepsUp(a), Evict) // as in Valkey, a small write does not wait
+		return Run, 0 // as in Valkey; a large write that waited would never overtake the small ones
 	case results[Evict] == Stalled:
 		// Under a volatile policy there may be no keys to evict afterwards.
 		over := excess - u.Reserved

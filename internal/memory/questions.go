@@ -29,8 +29,9 @@ func (l *Limiter) FitsLoad(size int64) bool {
 	if size > 0 { // Poll only keeps the room fresh enough for small steps
 		l.Refresh()
 	}
-	needed := size - l.Reserve()/2
-	return needed <= l.Room() || needed <= l.reclaim(needed)
+	// Garbage is collected as soon as memory is short, since the load reads ahead without asking.
+	wanted := size + l.Reserve()
+	return wanted <= l.Room() || size-l.Reserve()/2 <= l.reclaim(wanted)
 }
 
 // Surplus returns how much the process can grow before memory is short, once unused memory has been released.

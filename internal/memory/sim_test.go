@@ -84,13 +84,7 @@ func (s *simulation) send(w write, others int) {
 		need = 0
 	}
 	verdict := MakeRoom(s.model, struct{}{}, Writer, need)
-	if s.evicted > evictedBefore {
-		for _, it := range before {
-			if s.find(it.id) < 0 {
-				s.log = append(s.log, write{removed: it.id})
-			}
-		}
-	}
+	s.logEvictions(before)
 	isTooLarge := w.stored.size >= 2*s.data.Bytes()
 	switch {
 	case isTooLarge && (verdict.Step != Refuse || s.evicted > evictedBefore):
@@ -101,6 +95,10 @@ func (s *simulation) send(w write, others int) {
 		w.stored.id = s.lastID
 		s.apply(w)
 		s.log, s.largest = append(s.log, w), max(s.largest, w.stored.size)
+		for before = slices.Clone(s.items); verdict.Behind; {
+			verdict = MakeRoom(s.model, struct{}{}, Housekeeper, 0)
+		}
+		s.logEvictions(before)
 	case verdict.Step == Wait:
 		if others > 0 {
 			s.send(s.next(), others-1)
@@ -113,6 +111,18 @@ func (s *simulation) send(w write, others int) {
 		s.send(w, 0)
 	case !isTooLarge:
 		s.checkRefusal(w.stored.size)
+	}
+}
+
+// logEvictions logs the removal of those values that are gone.
+func (s *simulation) logEvictions(values []*item) {
+	if len(values) == len(s.items) {
+		return
+	}
+	for _, it := range values {
+		if s.find(it.id) < 0 {
+			s.log = append(s.log, write{removed: it.id})
+		}
 	}
 }
 

@@ -164,18 +164,24 @@ func (v *evictor) isQuiet(tx *keyspace.Txn) bool {
 }
 
 // makeRoomForReplay implements keyspace.Keyspace.Reclaim.
-func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller) (full bool) {
+func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller, need int64) (full bool) {
 	if v.limit.Bytes() == 0 {
 		return false
 	}
 	h := helper{tx: tx}
 	v.s.limiter.Poll()
-	if caller == memory.CacheLoader && v.s.limiter.Short() {
+	u := v.Usage(h)
+	mayEvict := caller == memory.CacheLoader && u.Evicts() && u.Short()
+	switch {
+	case mayEvict:
 		h.sampler = keyspace.NewEvictor()
-	} else if caller == memory.CacheLoader {
+	case caller == memory.CacheLoader:
 		caller = memory.Loader
 	}
-	return memory.MakeRoom(v, h, caller, 0).Full
+	if u.Short() && u.Strained() && !mayEvict {
+		v.compressor.Rescue()
+	}
+	return memory.MakeRoom(v, h, caller, need).Full
 }
 
 // relieve implements keyspace.Keyspace.Relieve.
@@ -188,7 +194,7 @@ func (v *evictor) relieve(tx *keyspace.Txn) (strained bool) {
 	if u.Short() {
 		v.reclaimer.AssistHeld(tx)
 	}
-	return u.Strained()
+	return u.Strained() && v.compressor.Enabled()
 }
 
 // EvictFirst implements exec.Evictor.

@@ -76,10 +76,7 @@ func (v *evictor) Free(h helper, step memory.Step, c memory.Caller, goal int64, 
 func (v *evictor) Progress(h helper, step memory.Step, goal int64) event.Event {
 	switch step {
 	case memory.Evict:
-		if h.sampler.Stall.Exists() {
-			return h.sampler.Stall
-		}
-		return event.After(0) // the caller evicts more once the other clients have had their turn
+		return h.sampler.Stall
 	case memory.Compress:
 		return v.compressor.Search(goal)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
@@ -163,6 +164,7 @@ func (c *contentFile) loadFrom(f vfs.File, indexes []*Index) error {
 	if err != nil {
 		return err
 	}
+	c.makeRoom(size)
 	for _, ix := range indexes {
 		at, ok := offsets[identity(ix.db, ix.Signature())]
 		if ok && ix.Stats.LastID == 0 {
@@ -170,6 +172,16 @@ func (c *contentFile) loadFrom(f vfs.File, indexes []*Index) error {
 		}
 	}
 	return err
+}
+
+// makeRoom has values compressed or offloaded for content of that size, which is loaded in one go.
+func (c *contentFile) makeRoom(size int64) {
+	ks := c.service.Keyspace
+	workerLock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	ks.NewTxn(workerLock, nil).MakeRoom(memory.Loader, size)
 }
 
 // loadIndex fills an empty index, or leaves it empty.

@@ -81,6 +81,7 @@ func (r *rebuilder) putAll(db int) {
 	var covering []*Index
 	for done := 0.0; done < 1; {
 		workerLock.Lock()
+		t.MakeRoom(memory.Loader, 0) // the load has filled the server with plain values, where the index used to be
 		r.selectDB(t, db)
 		done = pass.Next(t, func(o value.Object) {
 			covering = r.prefixes.appendCovering(covering[:0], db, o.Rec.Key())
@@ -91,7 +92,6 @@ func (r *rebuilder) putAll(db int) {
 				}
 			}
 		})
-		t.MakeRoom(memory.Loader) // the load has filled the server with plain values, where the index used to be
 		workerLock.Unlock()
 	}
 }

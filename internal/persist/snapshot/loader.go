@@ -174,7 +174,7 @@ func (l *Loader) reclaim() {
 		caller = memory.CacheLoader
 	}
 	before := l.tx.Stats.Evicted
-	l.full, l.checkedUsed = l.tx.MakeRoom(caller), l.tx.Keyspace().Used()
+	l.full, l.checkedUsed = l.tx.MakeRoom(caller, 0), l.tx.Keyspace().Used()
 	if evicted := l.tx.Stats.Evicted - before; evicted > 0 {
 		l.Evicted.Add(int64(evicted))
 	}

@@ -185,7 +185,7 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
-	r.Keyspace.Reclaim = func(tx *keyspace.Txn, _ memory.Caller) bool {
+	r.Keyspace.Reclaim = func(tx *keyspace.Txn, _ memory.Caller, _ int64) bool {
 		tx.Locks.WithoutWorkerLock(func() {
 			outside <- struct{}{}
 			<-comeBack

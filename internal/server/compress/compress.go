@@ -41,6 +41,7 @@ type Compressor struct {
 	settle func() // see Start
 
 	limited  atomic.Bool // the data has a limit
+	rescuing atomic.Bool // see Rescue
 	calls    atomic.Uint64
 	counted  atomic.Int64 // dictionary bytes reported to the memory meter
 	batches  sync.Pool
@@ -78,6 +79,7 @@ func New(o Options) *Compressor {
 // Configure is called at the start, and whenever maxmemory or value-compression changes.
 func (c *Compressor) Configure(limited bool) {
 	c.limited.Store(limited)
+	c.rescuing.Store(false)
 	c.state.Expansion.SetIdle(c.idleSeconds())
 	c.throttle.reset()
 	c.search.moveTo(noSearch)
@@ -104,6 +106,9 @@ func (c *Compressor) Check(calls uint64) {
 	if u.Ample(0) {
 		c.throttle.reset()
 	}
+	if u.Free() >= 0 {
+		c.rescuing.Store(false)
+	}
 	c.state.Expansion.SetIdle(c.idleSeconds())
 	c.state.Expansion.Age(c.opt.Clock.Mono())
 	if c.task(&u) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
@@ -117,12 +122,16 @@ func (c *Compressor) idleSeconds() uint32 {
 
 func (c *Compressor) mode() int64 { return c.opt.Config.Int(config.ValueCompression) }
 
-// enabled reports whether values may be compressed when memory is short.
-func (c *Compressor) enabled() bool {
+// Rescue allows compression against the setting, until the data is within its limit. It is for a replay that would fail
+// otherwise: turning compression off leaves those values compressed that have no room.
+func (c *Compressor) Rescue() { c.rescuing.Store(true) }
+
+// Enabled reports whether values may be compressed when memory is short.
+func (c *Compressor) Enabled() bool {
 	if c.mode() == config.CompressAuto {
 		return c.limited.Load() && memory.WorthCompressing(c.opt.Keyspace.Used())
 	}
-	return c.mode() == config.CompressIdle
+	return c.mode() == config.CompressIdle || c.rescuing.Load()
 }
 
 // task is a kind of work.
@@ -138,7 +147,7 @@ const (
 
 // task returns what the background worker should do at u.
 func (c *Compressor) task(u *memory.Usage) task {
-	enabled, frames := c.enabled(), c.codec.Stats.Frames.Load()
+	enabled, frames := c.Enabled(), c.codec.Stats.Frames.Load()
 	switch {
 	case c.state.Always:
 		return nothing

@@ -149,11 +149,11 @@ func TestLoadsFit(t *testing.T) {
 	}
 	expect("the stream", streamed)
 	expect("a full sync", follow(t, start(t, settings...), primary))
-	for what, aof := range map[string]string{"an AOF": "yes", "a snapshot": "no"} {
+	for _, aof := range []string{"yes", "no"} {
 		primary.Do("SAVE") // a start without the AOF needs a snapshot that is newer
 		primary.Stop()
 		primary.Restart(append(settings, "--appendonly", aof)...)
-		expect(what, primary.Dial(t))
+		expect("a start with appendonly "+aof, primary.Dial(t))
 	}
 }
 

@@ -75,7 +75,7 @@ func (r *throttle) overworked(now clock.Mono) bool { return r.paidUntil.Load().S
 // A replay may take long, so it releases that lock while it encodes. Otherwise INFO would wait for the lock, and all
 // loops would wait for INFO.
 func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTime time.Duration) memory.Result {
-	if !c.enabled() {
+	if !c.Enabled() {
 		return memory.Spent
 	}
 	r, began := &c.throttle, clock.Real.Mono()

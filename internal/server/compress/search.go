@@ -44,11 +44,11 @@ func (c *Compressor) Compressible(u *memory.Usage) bool {
 	if s.stage.Load() == inVain && u.MovedFrom(s.level.Load()) {
 		s.stage.CompareAndSwap(inVain, noSearch)
 	}
-	return c.enabled() && s.stage.Load() < inVain
+	return c.Enabled() && s.stage.Load() < inVain
 }
 
 // Exhausted reports whether compression is on, and a search has found nothing more to gain in memory.
-func (c *Compressor) Exhausted() bool { return c.enabled() && c.search.stage.Load() == inVain }
+func (c *Compressor) Exhausted() bool { return c.Enabled() && c.search.stage.Load() == inVain }
 
 // Search starts a search that aims at goal bytes in use, unless one is running or has been in vain. The event fires
 // when it has saved something or has ended.
@@ -79,7 +79,7 @@ func (w *worker) searchRound() bool {
 			return false
 		case s.stage.Load() != stage: // the settings have changed
 			return true
-		case u.Used <= s.goal.Load()-u.Headroom() || !w.enabled():
+		case u.Used <= s.goal.Load()-u.Headroom() || !w.Enabled():
 			s.moveTo(noSearch)
 			return true
 		}

@@ -73,9 +73,11 @@ func (u *Usage) releaseHeaps() {
 	u.heaps = u.heaps[:0]
 }
 
-// MakeRoom frees memory for a caller that replays, and reports whether the server is full. It may wait for the disk or
-// for compression.
+// MakeRoom frees memory for a caller that replays and is about to add need bytes, and reports whether the server is
+// full. It may wait for the disk or for compression.
 //
 // The owner of t holds its worker lock and has no partition locked. Global transactions may run meanwhile, as in
 // Locks.WithoutWorkerLock.
-func (t *Txn) MakeRoom(c memory.Caller) (full bool) { return t.ks.Reclaim != nil && t.ks.Reclaim(t, c) }
+func (t *Txn) MakeRoom(c memory.Caller, need int64) (full bool) {
+	return t.ks.Reclaim != nil && t.ks.Reclaim(t, c, need)
+}

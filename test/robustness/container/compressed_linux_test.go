@@ -21,6 +21,8 @@ func TestCompressedData(t *testing.T) {
 		cell{"lists-at-once", longLists.atOnce}, cell{"streams-at-once", shortStreams.atOnce},
 		cell{"bitmaps-in-turn", bitmaps.inTurn}, cell{"growing-lists-at-once", growingLists.atOnce},
 		cell{"script-in-group", scriptInGroup}, cell{"expiring-fields", expiringFields},
+		cell{"turned-off", compressionTurnedOff}, cell{"large-strings", largeStrings},
+		cell{"large-elements", largeElements},
 	))
 }
 
@@ -208,11 +210,57 @@ func restartWithIndex(tr *trial) {
 			"body", strings.Repeat(prose(n), 4),
 		}}
 	})
-	s.AwaitSaves()
 	keys := s.count()
-	s.expectRestart(aof, keys)
-	if reply := s.Ask("FT.SEARCH i word LIMIT 0 0"); reply.IsError() || int(reply.Elems[0].Int()) != keys {
-		tr.Errorf("a search for all %d documents gets %v", keys, reply)
+	for _, how := range []string{"from the keys", "from saved content"} {
+		s.AwaitSaves()
+		s.expectRestart(aof, keys)
+		if reply := s.Ask("FT.SEARCH i word LIMIT 0 0"); reply.IsError() || int(reply.Elems[0].Int()) != keys {
+			tr.Errorf("%s: a search for all %d documents gets %v", how, keys, reply)
+		}
+		if log := s.Process.Log(); strings.Contains(log, "is incomplete") {
+			tr.Errorf("%s: the index was given up", how)
+		}
+		s.AwaitSaves()
+		s.Do("SAVE")
+	}
+}
+
+// compressionTurnedOff keeps the values compressed that have no room, and so needs compression to load them.
+func compressionTurnedOff(tr *trial) {
+	s := tr.start()
+	mustWrite(s.ordinary, tr, hashes.values, hashes.create)
+	digest := rdb.persisted(s)
+	s.Kill()
+	s.Restart("value-compression no")
+	s.ordinary = s.connect()
+	s.expectDigest(digest)
+}
+
+// largeStrings makes much garbage while the AOF is read.
+func largeStrings(tr *trial) {
+	const count = 200
+	s := tr.start(aof.setting, "auto-aof-rewrite-percentage 0")
+	for n := range count {
+		s.ordinary.MustDo("SET", keyOf(n), strings.Repeat(prose(n), 3000))
+	}
+	for range 3 {
+		s.expectRestart(aof, count)
+	}
+}
+
+// largeElements saves a value of few elements that takes most of maxmemory.
+func largeElements(tr *trial) {
+	s := tr.start()
+	for _, add := range [][]string{{"HSET", "k"}, {"ZADD", "k"}} {
+		s.ordinary.MustDo("DEL", "k")
+		for n := range 65 {
+			s.ordinary.MustDo(append(add, strconv.Itoa(n), noise(900_000)+strconv.Itoa(n))...)
+		}
+		s.Expect("+OK", "SAVE")
+		s.Kill()
+		s.Restart()
+		s.ordinary = s.connect()
+		s.Expect(":1", "EXISTS", "k")
 	}
 }
 
