@@ -97,12 +97,13 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 	choice.audience = b.sweep.Audience(t, table, o)
 	search := nodeSearch{chain: chain, status: status, now: t.Now(), wants: choice.visit}
 
-	found := false
+	jumped := false
 	if s.urgent {
 		choice.retry = false // the hand would go back and forth between two nodes that do not shrink
-		found = search.jump()
+		jumped = search.jump()
 		choice.retry = s.retry
 	}
+	found := jumped
 	if !found && table != keyspace.NewestTable {
 		passIsDue := s.urgent || unused || search.sinceLastPass() >= 1000*int64(s.idleSeconds)
 		if passIsDue && !search.passing() {
@@ -115,7 +116,7 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 		b.addNode(t, table, o, chain.Node(search.status.Hand))
 	}
 	b.tally.visited += search.visited
-	if search.passing() || found && s.urgent {
+	if search.passing() || jumped { // after a whole pass, another would retry the same nodes
 		b.sweep.Again()
 		return false
 	}

@@ -152,8 +152,26 @@ func TestRetriesEnd(t *testing.T) {
 	})
 }
 
+// Unlike in a long value, the last node is taken too.
+func TestRetriesEndInAShortStream(t *testing.T) {
+	f := newFixture(t)
+	f.addEntryOf(testkit.Noise(0, 1000))
+	f.expectStored("noise", allOnes, 0)
+	retrying := allOnes
+	retrying.retry = true
+	batches := 0
+	f.sweepOnce(retrying, func() {
+		batches++
+		if batches > 2 {
+			t.Fatalf("the round has not ended after %d batches", batches)
+		}
+	})
+}
+
 // addEntry appends a document to the stream at queue.
-func (f *fixture) addEntry() {
+func (f *fixture) addEntry() { f.addEntryOf(testkit.Document(0)) }
+
+func (f *fixture) addEntryOf(body string) {
 	f.locked(func() {
 		if !f.Exists(queue) {
 			_, root := streamlog.New(f.Heap(queue))
@@ -161,7 +179,7 @@ func (f *fixture) addEntry() {
 		}
 		m, _ := f.Mutate(queue)
 		s := stream.Of(m.Object)
-		pairs := [][]byte{[]byte("body"), []byte(testkit.Document(int(s.Len())))}
+		pairs := [][]byte{[]byte("body"), []byte(body)}
 		s.Append(s.LastID().Next(), pairs, streamlog.Limits{})
 		m.Changed(1)
 	})
