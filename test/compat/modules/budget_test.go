@@ -211,7 +211,7 @@ func TestReplayedScriptHasNoBudget(t *testing.T) {
 // TestBudgetCoversTransactions: what the commands of a transaction or a script take adds up.
 func TestBudgetCoversTransactions(t *testing.T) {
 	testkit.NeedModule(t, "bloom")
-	c := testkit.StartSigrun(t, "--memory-limit", "48mb", "--maxmemory", "10mb").Dial(t)
+	c := testkit.StartSigrun(t, "--memory-limit", "48mb", "--maxmemory", "10mb", "--value-compression", "no").Dial(t)
 	converse(t, c, oneLongText+"; MULTI;"+repeat("JSON.GET k;", 400))
 	if got := c.MustDo("EXEC").Elems; got[0].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
 		t.Errorf("EXEC: got %.40q … %.40q, want success and then OOM", got[0].Text, got[len(got)-1].Text)
