@@ -43,8 +43,9 @@ func (e *Engine) MeasureClients() {
 
 // ClientBuffers returns the bytes that clients held beyond what an idle connection needs, when they were last measured.
 func (in Inspection) ClientBuffers() (bytes int64) {
-	e := in.worker.engine
-	e.Sessions.Each(func(s *session.Session) { bytes += int64(s.Usage.Buffers) })
+	for _, s := range in.worker.engine.Sessions.Snapshot() { // including those that have sent QUIT
+		bytes += int64(s.Usage.Buffers)
+	}
 	return bytes
 }
 

@@ -95,6 +95,9 @@ func (*importer) Drained() {}
 // Unsent implements session.Link.
 func (*importer) Unsent() int { return 0 }
 
+// Buffers implements session.Link.
+func (*importer) Buffers() int { return 0 }
+
 // Observe implements migration.Link.
 func (im *importer) Observe(m *migration.Machine) {
 	received := im.session.Usage.NetIn + uint64(im.session.Usage.Unread)

@@ -105,6 +105,8 @@ type Link interface {
 	Closed()
 	// Unsent is how many bytes of the stream wait in memory, besides the connection's queue.
 	Unsent() int
+	// Buffers is how many bytes the link holds for this connection alone, if they can be to blame for a shortage.
+	Buffers() int
 }
 
 // Import is the Link of a connection from the source of a slot migration.

@@ -10,8 +10,8 @@ type Usage struct {
 	Unread  int // input that waits to be parsed
 	Unsent  int // output that waits to be sent
 	Memory  int // everything, including buffers and the transaction
-	Buffers int // what an idle connection would not hold, here or in the kernel; for a replica only the latter
-	Untaken int // output in the socket, while that is a part of Buffers
+	Buffers int // what an idle connection would not hold, here or in the kernel; for a replica without the feed
+	Untaken int // output in the socket or the Link, while that is a part of Buffers
 	shared  int // the part of Memory that other connections may hold too; used_memory does not count it
 	NetIn   uint64
 	NetOut  uint64
@@ -43,11 +43,14 @@ func (s *Session) Measure() {
 	}
 	s.Usage.Unread = max(s.Usage.Unread-s.Input.Parser.Scanned(), 0)
 	s.Usage.Unsent = c.Pending()
-	if s.Is(Closing) {
-		return // the session's memory is about to be freed
+	own, shared := c.Memory()
+	if s.Is(Closing) { // its memory is about to be freed, unless it waits for the client to read its last replies
+		if c.Closing() && !c.Closed() {
+			s.measureBuffers(own+shared, shared)
+		}
+		return
 	}
 	s.loopSessions().thisRound.raise(Peaks{s.Usage.Unread, s.unsent()})
-	own, shared := c.Memory()
 	if s.Is(Replica) {
 		// A replica's output is part of the feed.
 		own, shared = 0, own+shared
@@ -60,16 +63,19 @@ func (s *Session) Measure() {
 		n += s.Wait.Saved.Memory()
 	}
 	s.setMemory(n, shared)
-	s.measureBuffers()
+	s.measureBuffers(n, shared)
 }
 
-// measureBuffers sets Usage.Buffers and Usage.Stuck.
-func (s *Session) measureBuffers() {
+// measureBuffers sets Usage.Buffers and Usage.Stuck, for a session of that size.
+func (s *Session) measureBuffers(size, shared int) {
 	u := &s.Usage
+	u.Buffers, u.Untaken = 0, 0
 	inKernel, undelivered := s.Conn.KernelBuffers()
-	bytes, excused := u.Memory-s.Conn.IdleMemory()+inKernel, u.shared // a stored value or a message exists anyway
-	if s.Is(Replica) {                                                // the rest is a part of the feed
-		bytes, excused = inKernel, 0
+	bytes, excused := size-s.Conn.IdleMemory()+inKernel, shared // a stored value or a message exists anyway
+	untaken := undelivered
+	if s.Is(Replica) && s.Link != nil { // the rest is a part of the feed
+		inLink := s.Link.Buffers()
+		bytes, excused, untaken = inKernel+u.Unsent+inLink, 0, undelivered+inLink
 	}
 	if bytes <= idleSessionBytes {
 		return
@@ -79,7 +85,7 @@ func (s *Session) measureBuffers() {
 		u.moved, u.movedAt = moved, now
 	}
 	u.Stuck = now.Sub(u.movedAt) >= memory.GracePeriod
-	u.Buffers, u.Untaken = bytes, undelivered
+	u.Buffers, u.Untaken = bytes, untaken
 	if !u.Stuck {
 		u.Buffers -= excused
 	}

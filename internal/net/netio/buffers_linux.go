@@ -17,7 +17,8 @@ import (
 //   - the handler learns what each socket holds, and can close the connections that are to blame;
 //   - such a close resets the connection, because the kernel would otherwise keep the output for minutes.
 //
-// Output that outlives its connection in any other way stays in sight too: see Unattended.
+// Output that outlives its connection in any other way stays in sight too: see Unattended. Unix sockets are
+// different: see unixOutput.
 
 // wrote is called after a write of n bytes has raised a count to total. The sockets can take more than the reserve in
 // one turn, so memory is also measured in between.
@@ -29,15 +30,20 @@ func (s *Server) wrote(total uint64, n int) {
 
 // spare limits the output that waits in c's socket while memory is short, and lifts that limit afterwards.
 func (e *epollLoop) spare(c *Conn) {
-	if e.l.srv.buffersMatter() == c.is(isSparing) {
+	srv, isUnix := e.l.srv, c.Socket().Unix()
+	sparing := srv.buffersMatter() || isUnix && srv.unix.tooMuch()
+	if sparing == c.is(isSparing) {
 		return
 	}
 	c.state ^= isSparing
-	limit := 0
-	if c.is(isSparing) {
-		limit = readRoom
+	switch {
+	case isUnix:
+		srv.unix.limit(int(c.fd), sparing)
+	case sparing:
+		limitUnsent(int(c.fd), readRoom)
+	default:
+		limitUnsent(int(c.fd), 0)
 	}
-	limitUnsent(int(c.fd), limit)
 }
 
 // KernelBuffers returns the memory that c's socket holds, and how many bytes of output the peer has yet to take from

@@ -50,6 +50,7 @@
 //
 //	barrier.go, holds.go   output that waits until a write is safe
 //	buffers_linux.go       the kernel's buffers, where they count as the server's memory
+//	unix_linux.go          the same for Unix sockets, whose buffers cannot be dropped
 //	handover.go            a slow Tick gives its loop to another goroutine
 //	inbox.go               messages from other goroutines, and waking a loop
 //	move_linux.go          connections move between loops, when package balance says so

@@ -184,6 +184,7 @@ func (e *epollLoop) betweenTurns() {
 	e.lingering.expire(now)
 	if e.l.Index == 0 {
 		e.l.srv.Unattended.tidy()
+		e.l.srv.unix.measure()
 	}
 	e.l.cron()
 	if e.bal != nil {
@@ -296,8 +297,14 @@ func (e *epollLoop) hangUp(c *Conn) {
 		e.lingering.add(e, c.fd, awaitsReset)
 		return
 	}
-	// Without a time to linger this does not block, so Go's scheduler need not know. An error changes nothing now.
-	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(c.fd), 0, 0)
+	e.closeSocket(c.fd)
+}
+
+func (e *epollLoop) closeSocket(fd int32) {
+	if !e.l.srv.unix.keep(e, fd) {
+		// Without a time to linger this does not block, so Go's scheduler need not know. An error changes nothing now.
+		_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0)
+	}
 }
 
 // keepAlive implements driver.

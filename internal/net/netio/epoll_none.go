@@ -49,6 +49,14 @@ func (*Unattended) Reset(int64) int { return 0 }
 
 func (*Unattended) tidy() {}
 
+// unixOutput is always empty in this build.
+type unixOutput struct {
+	srv  *Server
+	held atomic.Int64
+}
+
+func (*unixOutput) measure() {}
+
 // secure does not exist in this build: the net driver's connections are tls.Conns.
 type secure struct{}
 

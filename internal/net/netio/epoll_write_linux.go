@@ -23,7 +23,7 @@ func (e *epollLoop) flush(c *Conn) {
 	}
 	b := l.Out[l.segs[c.first].from:l.segs[c.first].to]
 	k, full, err := writeRaw(int(c.fd), b)
-	e.sent(k)
+	e.sent(c, k)
 	if err != nil {
 		if !c.outlives(err) {
 			c.Close(err)
@@ -62,7 +62,7 @@ func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 		if err != nil || full {
 			return done // the flush at the end of the turn handles the error or full socket
 		}
-		e.sent(k)
+		e.sent(c, k)
 		e.advance(c, min(k, before))
 		done += max(k-before, 0)
 		if k < total {
@@ -86,7 +86,7 @@ func (e *epollLoop) flushQueue(c *Conn) {
 			break
 		}
 		k, full, err := e.writev(c, iovs)
-		e.sent(k)
+		e.sent(c, k)
 		if err != nil {
 			if !c.outlives(err) {
 				c.Close(err)
@@ -167,7 +167,10 @@ func (e *epollLoop) watchWritable(c *Conn, wait bool) {
 	e.poll(c)
 }
 
-func (e *epollLoop) sent(k int) {
+func (e *epollLoop) sent(c *Conn, k int) {
+	if srv := e.l.srv; c.Socket().Unix() && srv.opts.Limiter.Limit() > 0 {
+		srv.unix.wrote(c.fd, k)
+	}
 	out := &e.l.counts.bytesOut
 	total := out.Load() + uint64(k)
 	out.Store(total)

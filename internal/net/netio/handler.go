@@ -68,9 +68,11 @@ type Options struct {
 	// turns (see package readlimit). While memory is short, paused connections are not read, and see Loop.Crowded.
 	Limiter *memory.Limiter
 	// PaysForBuffers, if set, reports whether the kernel's buffers of the sockets count against the Limiter's limit;
-	// see buffers_linux.go. MaxConns must then return how many connections the process has descriptors for.
+	// see buffers_linux.go.
 	PaysForBuffers func() bool
-	MaxConns       func() int64
+	// MaxConns, if set, returns how many connections the process has descriptors for. Closed connections whose output
+	// still counts against the limit may use some of them.
+	MaxConns func() int64
 	// Halted, if set, reports whether the handler consumes no input for the moment. The epoll driver then leaves the
 	// input in the sockets. Output, messages and Cron go on. All loops call Halted.
 	Halted func() bool
@@ -121,6 +123,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Limiter == nil {
 		o.Limiter = &memory.Limiter{}
+	}
+	if o.MaxConns == nil {
+		o.MaxConns = func() int64 { return 0 }
 	}
 	if o.PaysForBuffers == nil {
 		o.PaysForBuffers = func() bool { return false }

@@ -18,6 +18,7 @@ const lingerSpare = 16
 // lingering is the sockets of a loop whose connections have closed gracefully. They discard input
 // until the peer has its output; see "Closing" in the package comment.
 type lingering struct {
+	loop    *epollLoop            // set by add
 	sockets map[int32]lingerState // by descriptor
 	trash   []byte                // read buffer for discarded input
 }
@@ -30,6 +31,7 @@ type lingerState struct {
 // add takes over a socket of e's epoll set. Unless it awaits a reset, it closes its sending side.
 func (g *lingering) add(e *epollLoop, fd int32, awaitsReset bool) {
 	l := e.l
+	g.loop = e
 	if !awaitsReset {
 		_ = unix.Shutdown(int(fd), unix.SHUT_WR) // the read reports a broken connection
 	}
@@ -101,5 +103,5 @@ func (g *lingering) end() {
 
 func (g *lingering) close(fd int32) {
 	delete(g.sockets, fd)
-	_ = unix.Close(int(fd)) // an error changes nothing now
+	g.loop.closeSocket(fd)
 }

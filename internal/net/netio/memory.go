@@ -7,8 +7,8 @@ const (
 	handshakeMemory = 48 << 10 // a TLS handshake with its goroutine
 )
 
-// KernelMemory estimates the bytes that the kernel needs for the sockets of s, without their buffers.
-func (s *Server) KernelMemory() int64 { return s.conns.Load() * socketMemory }
+// KernelMemory estimates the bytes that the kernel needs for the sockets of s, without the buffers of TCP.
+func (s *Server) KernelMemory() int64 { return s.conns.Load()*socketMemory + s.unix.held.Load() }
 
 // PaidOutput returns a count of the bytes written to sockets, or 0 unless Options.PaysForBuffers.
 func (s *Server) PaidOutput() (bytes int64) {
@@ -29,5 +29,9 @@ func (s *Server) buffersMatter() bool { return s.opts.Limiter.Short() && s.opts.
 func (l *Loop) Crowded() bool {
 	s := l.srv
 	limiter := s.opts.Limiter
-	return limiter.Short() && s.KernelMemory()+int64(s.shakes.Len())*handshakeMemory > limiter.Reserve()
+	bytes := s.conns.Load()*socketMemory + int64(s.shakes.Len())*handshakeMemory
+	if limiter.Exhausted() { // each new client of a Unix socket could add output that nobody can drop
+		bytes += s.unix.held.Load()
+	}
+	return limiter.Short() && bytes > limiter.Reserve()
 }

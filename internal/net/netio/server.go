@@ -18,6 +18,7 @@ import (
 type Server struct {
 	// Unattended has the sockets that hold memory, and are no connection of a loop.
 	Unattended Unattended
+	unix       unixOutput
 
 	handler Handler
 	opts    Options
@@ -53,7 +54,7 @@ func New(o Options) (*Server, error) {
 		return nil, errors.New("netio: Options.Handler is required")
 	}
 	s := &Server{handler: o.Handler, opts: o, done: make(chan struct{})}
-	s.Unattended.srv = s
+	s.Unattended.srv, s.unix.srv = s, s
 	s.shakes = handshake.NewLimiter(o.Clock, o.Handshakes)
 	s.barriers.clk = o.Clock
 	s.barriers.lease.until.Store(NoLease)
@@ -173,6 +174,7 @@ func (s *Server) Close() error {
 		l.Out = nil
 	}
 	s.Unattended.tidy()
+	s.unix.measure()
 	bigbuf.Purge()
 	return nil
 }

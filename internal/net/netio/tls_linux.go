@@ -332,7 +332,7 @@ func (e *epollLoop) encrypt(c *Conn, limit int) (int, error) {
 		s.records = t.out[:0]
 	}
 	e.advance(c, total)
-	e.sent(total)
+	e.sent(c, total)
 	return total, err
 }
 

@@ -163,6 +163,9 @@ func (*importer) Drained() {}
 // Unsent implements session.Link.
 func (*importer) Unsent() int { return 0 }
 
+// Buffers implements session.Link.
+func (*importer) Buffers() int { return 0 }
+
 // BeforeFlush implements exec.Cluster.
 func (s *Service) BeforeFlush(w *exec.World, from *session.Session) (err error) {
 	t := s.leadership.Load()

@@ -30,11 +30,17 @@ func (s *stream) startCatchUp() {
 
 // catchUp serves the replica until its loop can take over.
 func (s *stream) catchUp() {
-	queue, readers := spool.New(&s.peer.d.disk, 1)
-	b := &unsentStream{stream: s, spool: queue, reader: readers[0], ticker: clock.NewTicker(spillPeriod)}
+	both := s.peer.borrow(2)
+	if both == nil {
+		return
+	}
+	defer s.peer.giveBack(both)
+	queue, reader := spool.OnDisk(&s.peer.d.disk) // in memory, the feed has one copy for all replicas
+	b := &unsentStream{stream: s, spool: queue, reader: reader, ticker: clock.NewTicker(spillPeriod)}
 	defer b.reader.Close()
 	defer b.ticker.Stop()
-	buf := make([]byte, spool.ChunkSize)
+	buf := both[:spool.ChunkSize]
+	b.overflow = both[spool.ChunkSize:][:0]
 
 	var mayContinue <-chan struct{} = s.start
 	for b.spillUntil(mayContinue) {

@@ -14,8 +14,9 @@ import (
 
 // downstream carries out the node's actions about its replicas.
 type downstream struct {
-	d    *driver
-	sent atomic.Uint64
+	d        *driver
+	sent     atomic.Uint64
+	borrowed atomic.Int64 // bytes; see replicaConn.borrow
 	// streams lets notify run without a lock. It is replaced under driver.mu.
 	streams atomic.Pointer[[]*stream]
 

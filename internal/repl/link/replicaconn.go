@@ -1,11 +1,13 @@
 package link
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
@@ -26,6 +28,7 @@ type replicaConn struct {
 
 	loaded     chan struct{} // closed once the replica is known to be done with any snapshot
 	markLoaded func()        // closes loaded; idempotent
+	borrowed   atomic.Int64  // bytes; see borrow
 
 	// These belong to the session's loop.
 	options   repl.Options
@@ -61,7 +64,7 @@ func (p *replicaConn) write(b []byte) {
 }
 
 // These limit the bytes that offer queues on the connection. queuedWhenFull applies if the socket has just filled up,
-// and queuedAtMost if nothing can be sent directly, as with TLS.
+// and queuedAtMost if nothing can be sent directly, as with TLS. While memory is short, all replicas share the latter.
 const (
 	queuedWhenFull = 4 << 10
 	queuedAtMost   = 2 << 20
@@ -81,11 +84,12 @@ func (p *replicaConn) offer(b []byte) (taken int) {
 		room = queuedWhenFull
 	}
 	p.count(taken)
-	if len(b)-taken > spool.ChunkSize {
+	if len(b)-taken > queuedWhenFull {
 		p.d.Limiter.Poll() // one turn may make such a copy for each replica
 	}
 	if p.d.Limiter.Short() {
-		room = min(room, spool.ChunkSize)
+		share := queuedAtMost / max(len(p.d.down.allStreams()), 1)
+		room = min(room, spool.ChunkSize, max(share, queuedWhenFull))
 	}
 	queued := min(len(b)-taken, max(room-c.Pending(), 0))
 	p.write(b[taken : taken+queued])
@@ -109,14 +113,26 @@ func (p *replicaConn) ifReady(f func()) {
 // sendText sends a short text. Any goroutine may call it; it never blocks.
 func (p *replicaConn) sendText(text string) { p.session.Conn.Post(func() { p.write([]byte(text)) }) }
 
-// send sends b. The result is closed when the caller may reuse b and send more. It is never
+// send sends b, if possible without a copy. The result is closed when the caller may reuse b and send more. It is never
 // closed if the connection ends first.
 func (p *replicaConn) send(b []byte) <-chan struct{} {
 	done := make(chan struct{})
-	p.session.Conn.Post(func() {
-		p.write(b)
-		p.ifReady(func() { close(done) })
-	})
+	var step func()
+	step = func() {
+		switch {
+		case p.ctx.Err() != nil:
+		case p.session.Backlog.Present:
+			p.whenReady = func() { p.session.Conn.Post(step) }
+		default:
+			b = b[p.offer(b):]
+			if len(b) == 0 {
+				close(done)
+			} else {
+				p.session.Conn.Post(step) // a backlog shows only after this turn
+			}
+		}
+	}
+	p.session.Conn.Post(step)
 	return done
 }
 
@@ -128,6 +144,28 @@ func (p *replicaConn) await(event <-chan struct{}) bool {
 	case <-p.ctx.Done():
 		return false
 	}
+}
+
+// borrow returns a buffer of that many chunks, which counts for the connection until giveBack. Many replicas can need
+// one at the same moment, so it waits while memory is short and such buffers are a cause. It returns nil if the
+// connection ends first.
+func (p *replicaConn) borrow(chunks int) []byte {
+	limiter, all := p.d.Limiter, &p.d.down.borrowed
+	for limiter.Poll(); limiter.Short() && limiter.Matters(all.Load()) && p.ctx.Err() == nil; limiter.Poll() {
+		clock.Sleep(spillPeriod)
+	}
+	if p.ctx.Err() != nil {
+		return nil
+	}
+	p.charge(chunks * spool.ChunkSize)
+	return bytes.Repeat([]byte{1}, chunks*spool.ChunkSize) // touched, so that the next measurement includes it
+}
+
+func (p *replicaConn) giveBack(buf []byte) { p.charge(-len(buf)) }
+
+func (p *replicaConn) charge(size int) {
+	p.borrowed.Add(int64(size))
+	p.d.down.borrowed.Add(int64(size))
 }
 
 // fail reports an error of a goroutine that serves p.
@@ -165,3 +203,11 @@ func (p *replicaConn) Closed() {
 
 // Unsent implements session.Link.
 func (p *replicaConn) Unsent() int { return p.unsent }
+
+// Buffers implements session.Link.
+func (p *replicaConn) Buffers() int {
+	if !p.d.Limiter.Matters(p.d.down.borrowed.Load()) { // a few syncs must not pay for what clients hold
+		return 0
+	}
+	return int(p.borrowed.Load())
+}

@@ -78,7 +78,11 @@ func (t *transfer) sendFile() {
 	t.forEachPeer(func(_ int, p *replicaConn) error {
 		t.d.concurrentStep(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
 		p.sendText("$" + strconv.FormatInt(size, 10) + "\r\n")
-		buf := make([]byte, spool.ChunkSize)
+		buf := p.borrow(1)
+		if buf == nil {
+			return nil
+		}
+		defer p.giveBack(buf)
 		for offset := int64(0); offset < size; offset += spool.ChunkSize {
 			chunk := buf[:min(size-offset, spool.ChunkSize)]
 			mu.Lock()
@@ -120,7 +124,11 @@ func (t *transfer) sendLive() {
 func sendSpool(p *replicaConn, r *spool.Reader, mark string) error {
 	defer r.Close()
 	p.sendText("$EOF:" + mark + "\r\n")
-	buf := make([]byte, spool.ChunkSize)
+	buf := p.borrow(1)
+	if buf == nil {
+		return nil
+	}
+	defer p.giveBack(buf)
 	for {
 		n, err := r.Next(buf)
 		if err == io.EOF {

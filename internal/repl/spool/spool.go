@@ -62,6 +62,7 @@ type Spool struct {
 	readers []*Reader
 	end     error // what readers get after the last chunk; nil while more may come
 
+	onDisk   bool     // there are no buffers
 	buffers  int      // memory buffers allocated, whether in chunks or in spare
 	spare    [][]byte // allocated buffers that are unused
 	file     file
@@ -85,6 +86,13 @@ func New(disk *Disk, readers int) (*Spool, []*Reader) {
 	return s, slices.Clone(s.readers)
 }
 
+// OnDisk is like New, for a spool that has one reader and keeps nothing in memory.
+func OnDisk(disk *Disk) (*Spool, *Reader) {
+	s, readers := New(disk, 1)
+	s.onDisk = true
+	return s, readers[0]
+}
+
 // Push appends a copy of b, which has 1 to ChunkSize bytes. If there is no room it returns
 // ErrFull, ErrDiskShare or the disk's error, and changes nothing. It may succeed once readers have advanced.
 func (s *Spool) Push(b []byte) (err error) {
@@ -97,7 +105,7 @@ func (s *Spool) Push(b []byte) (err error) {
 	case n > 0:
 		c.data = append(s.spare[n-1][:0], b...)
 		s.spare = s.spare[:n-1]
-	case s.buffers == 0, s.buffers < memoryChunks && !s.file.disk.isShort():
+	case !s.onDisk && (s.buffers == 0 || s.buffers < memoryChunks && !s.file.disk.isShort()):
 		s.buffers++
 		s.file.disk.memory.Add(ChunkSize)
 		c.data = append(make([]byte, 0, ChunkSize), b...)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -24,7 +25,7 @@ func isClosed(err error) bool { return testkit.IsClosed(err) || errors.Is(err, i
 
 // endpoint is a port of a server.
 type endpoint struct {
-	addr string
+	addr string      // or the path of a Unix socket
 	tls  *tls.Config // nil for plain TCP
 }
 
@@ -53,7 +54,11 @@ func smallBuffers(_, _ string, socket syscall.RawConn) (err error) {
 // first request.
 func (tr *trial) dial(to endpoint) *testkit.Client {
 	dialer := net.Dialer{Timeout: waitLimit, Control: smallBuffers}
-	conn, err := dialer.Dial("tcp", to.addr)
+	network := "tcp"
+	if filepath.IsAbs(to.addr) {
+		network = "unix"
+	}
+	conn, err := dialer.Dial(network, to.addr)
 	testkit.NoError(tr, err)
 	if to.tls != nil {
 		conn = tls.Client(conn, to.tls)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"sigrun/internal/sys/vfs"
@@ -22,8 +23,18 @@ func TestSockets(t *testing.T) {
 		{"unread-replies", unreadReplies},
 		{"unread-tls", unreadSecureReplies},
 		{"quitters", quitters},
-		{"idle-replicas", idleReplicas},
+		{"idle-replicas", idleReplicas(60)},
 		{"neighbours", neighbours},
+	})
+}
+
+// TestIdlePeers has peers that do not read, and that cost memory in either version of cgroups.
+func TestIdlePeers(t *testing.T) {
+	needCgroups(t)
+	playAll(t, advisedSize, allKeysLRU, []cell{
+		{"unix-replies", unreadOnUnix([]string{"GET", largeKey})},
+		{"unix-quitters", unreadOnUnix([]string{"GETRANGE", largeKey, "0", "180000"}, []string{"QUIT"})},
+		{"many-replicas", idleReplicas(150)},
 	})
 }
 
@@ -112,8 +123,27 @@ func quitters(tr *trial) {
 	})
 }
 
-func idleReplicas(tr *trial) {
-	s := tr.withOwnCode().start().fillWithLarge()
+// unreadOnUnix leaves replies in Unix sockets, where the server cannot free them. A client that reads is still served.
+func unreadOnUnix(requests ...[]string) func(*trial) {
+	return func(tr *trial) {
+		dir, err := os.MkdirTemp("", "") // the path of a socket has to be short
+		testkit.NoError(tr, err)
+		tr.Cleanup(func() { testkit.NoError(tr, os.RemoveAll(dir)) })
+		to := endpoint{addr: filepath.Join(dir, "socket")}
+		s := tr.withOwnCode().start("unixsocket " + testkit.Quote(to.addr)).fillWithLarge()
+		s.outlast(func() { s.abandon(800, to, requests...) })
+		if got := len(tr.dial(to).MustDo("GET", largeKey).Text); got != largeSize {
+			tr.Errorf("a client that reads got %d bytes, want %d", got, largeSize)
+		}
+	}
+}
+
+func idleReplicas(n int) func(*trial) {
+	return func(tr *trial) { tr.withOwnCode().start().fillWithLarge().outlastReplicas(n) }
+}
+
+func (s *server) outlastReplicas(n int) {
+	tr := s.tr
 	s.outlast(func() {
 		s.write([]string{"SET", largeKey, noise(largeSize)})
 		first := tr.dial(s.plain())
@@ -122,7 +152,7 @@ func idleReplicas(tr *trial) {
 		first.Close()
 		info := s.Info("replication")
 		next := fmt.Sprint(atoi(info["master_repl_offset"]) + 1)
-		s.abandon(24, s.plain(), []string{"PSYNC", info["master_replid"], next})
+		s.abandon(n, s.plain(), []string{"PSYNC", info["master_replid"], next})
 		s.send(6*mb, largeSize, rate, func() []string { return []string{"SET", largeKey, noise(largeSize)} })
 	})
 }
