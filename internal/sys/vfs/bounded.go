@@ -36,14 +36,16 @@ type boundedFile struct {
 // Write implements File.
 func (f *boundedFile) Write(p []byte) (int, error) {
 	if f.written+len(p) > smallFile && !f.admit(len(p), f.isLog) {
-		return 0, &fs.PathError{Op: "write", Path: f.Name(), Err: noMemoryError{}}
+		return 0, &fs.PathError{Op: "write", Path: f.Name(), Err: ErrNoMemory}
 	}
 	n, err := f.File.Write(p)
 	f.written += n
 	return n, err
 }
 
-// noMemoryError counts as a full disk.
+// ErrNoMemory is the error of a write that a BoundedFS refuses. It counts as a full disk.
+var ErrNoMemory error = noMemoryError{}
+
 type noMemoryError struct{}
 
 func (noMemoryError) Error() string {
