@@ -69,7 +69,7 @@ func TestCacheEvictsNothingInVain(t *testing.T) {
 	wantOOM(t, c.Do("JSON.GET", "k", sameElement(350)))
 	wantOOM(t, c.Do("EVAL", "return server.call('CMS.INITBYDIM', 'c', 7500000, 1)", "0"))
 	converse(t, c, "MULTI; CMS.INITBYDIM c"+largeSketch)
-	if got := c.Do("EXEC"); got.Cause() != "EXECABORT" || !strings.Contains(got.Text, "OOM ") {
+	if got := c.Do("EXEC"); !strings.HasPrefix(got.Text, "EXECABORT") || !strings.Contains(got.Text, "OOM ") {
 		t.Errorf("EXEC: got %s, want an abort for OOM", got)
 	}
 	converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
