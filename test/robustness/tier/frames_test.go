@@ -3,6 +3,7 @@ package tier
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
@@ -12,17 +13,13 @@ import (
 // disk as they are.
 func TestTierOfFramesFitsAgain(t *testing.T) {
 	t.Parallel()
-	const keys, step = 24_000, 2000
+	const keys, step = 28_000, 1000 // a step fits in memory, so nothing goes cold before it is compressed
 	settings := []string{
 		"maxmemory 12mb", "tier-max-size 64mb", "value-compression yes", "value-compression-idle-seconds 0",
 		"appendonly yes", "appendfsync no", "auto-aof-rewrite-percentage 0",
 	}
 	setText := func(i int) []string {
-		text := testkit.Noise(i, 700)
-		for j := range 5 {
-			text += testkit.Document(j)
-		}
-		return []string{"SET", key(i), text}
+		return []string{"SET", key(i), testkit.Noise(i, 700) + strings.Repeat("-", 3300)}
 	}
 	n := start(t, settings...)
 	for from := 0; from < keys; from += step {
