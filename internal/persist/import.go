@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/vfs"
 )
 
 // ImportOptions connect an import to the replica. Discard, Commit and Loading are called
@@ -57,7 +56,7 @@ var (
 //
 //   - beside drops the old data at the swap. Reads continue, and a failure loses nothing.
 //   - inPlace drops the old data before the load, if both do not fit in memory. The snapshot is first stored on disk
-//     and verified, unless repl-diskless-load is flush-before-load, or the disk has proved to be memory too.
+//     and verified, unless repl-diskless-load is flush-before-load.
 type importer struct {
 	opt        *Options
 	loader     *loader
@@ -68,7 +67,7 @@ type importer struct {
 	async       atomic.Bool // a load beside the old data is under way
 	emptied     atomic.Bool // see Replication.Emptied
 	outOfMemory bool        // the last load ran out of memory, although it seemed to fit
-	storeErr    error       // why the last attempt to store a snapshot on disk failed
+	noDisk      bool        // the last attempt to store a snapshot on disk failed
 }
 
 // transfer is the state of one import.
@@ -200,13 +199,16 @@ func (t *transfer) beside(watch func() error) (err error) {
 
 // inPlace frees the old data and then loads the snapshot.
 func (t *transfer) inPlace() (err error) {
-	count := t.CountKeys && t.im.storeErr == nil
-	direct := t.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadFlushBeforeLoad
-	if count || !direct && !errors.Is(t.im.storeErr, vfs.ErrNoMemory) {
+	count := t.CountKeys && !t.im.noDisk
+	if count || t.opt.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
 		t.copy = newDownload(t.im.loader.file)
 		defer t.copy.close()
 		if err := t.store(); err != nil {
-			t.im.noteStore(t.copy.err)
+			t.im.noDisk = t.copy.err != nil
+			if t.im.noDisk {
+				t.opt.Logf(logs.Warning, "PRIMARY <-> REPLICA sync: This sync needs room for the snapshot in dir, "+
+					"unless repl-diskless-load is flush-before-load.")
+			}
 			return err
 		}
 	}
@@ -238,19 +240,6 @@ func (t *transfer) inPlace() (err error) {
 		t.Loading(false)
 	})
 	return err
-}
-
-// noteStore records why a snapshot could not be stored, and logs what follows. err is nil if the file was not to blame.
-func (im *importer) noteStore(err error) {
-	im.storeErr = err
-	switch {
-	case errors.Is(err, vfs.ErrNoMemory):
-		im.opt.Logf(logs.Warning, "PRIMARY <-> REPLICA sync: dir is on a tmpfs, where the snapshot does not fit "+
-			"beside the old data. The next attempt frees that first, as with repl-diskless-load flush-before-load.")
-	case err != nil:
-		im.opt.Logf(logs.Warning, "PRIMARY <-> REPLICA sync: This sync needs room for the snapshot in dir, "+
-			"unless repl-diskless-load is flush-before-load.")
-	}
 }
 
 // store receives the whole snapshot into the copy, checks its structure and checksum on the
@@ -332,7 +321,7 @@ func (t *transfer) commit(tx *keyspace.Txn) {
 	if saved := t.copy != nil && t.im.keepsCopy() && t.copy.install(); !saved || saving {
 		t.opt.Dirty.Add(max(t.keys, 1))
 	}
-	t.im.outOfMemory, t.im.storeErr = false, nil
+	t.im.outOfMemory, t.im.noDisk = false, false
 	t.im.emptied.Store(false)
 	t.im.async.Store(false)
 	t.FirstLoad(false)

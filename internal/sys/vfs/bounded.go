@@ -36,16 +36,14 @@ type boundedFile struct {
 // Write implements File.
 func (f *boundedFile) Write(p []byte) (int, error) {
 	if f.written+len(p) > smallFile && !f.admit(len(p), f.isLog) {
-		return 0, &fs.PathError{Op: "write", Path: f.Name(), Err: ErrNoMemory}
+		return 0, &fs.PathError{Op: "write", Path: f.Name(), Err: noMemoryError{}}
 	}
 	n, err := f.File.Write(p)
 	f.written += n
 	return n, err
 }
 
-// ErrNoMemory is the error of a write that a BoundedFS refuses. It counts as a full disk.
-var ErrNoMemory error = noMemoryError{}
-
+// noMemoryError counts as a full disk.
 type noMemoryError struct{}
 
 func (noMemoryError) Error() string {

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/harness"
 )
 
 // TestTmpfs has servers whose files count as their memory.
@@ -17,7 +16,6 @@ func TestTmpfs(t *testing.T) {
 	needCgroups(t)
 	playAll(t, smallSize, allKeysLRU, []cell{
 		{"tmpfs-save", savesOnTmpfs}, {"tmpfs-aof", aofOnTmpfs}, {"tmpfs-sync", syncOnTmpfs},
-		{"tmpfs-resync", resyncOnTmpfs},
 	})
 }
 
@@ -102,17 +100,4 @@ func syncOnTmpfs(tr *trial) {
 	if files, _ := filepath.Glob(filepath.Join(dir, "*.rdb")); len(files) > 0 {
 		tr.Errorf("the sync has left %v", files)
 	}
-}
-
-// resyncOnTmpfs has a replica whose old data leaves room neither for the new data nor for their file.
-func resyncOnTmpfs(tr *trial) {
-	primary := tr.startOutside()
-	primary.add(tr.maxMemory()*9/10, largeSize)
-	replica, _ := tr.startOnTmpfs()
-	replica.add(tr.maxMemory()*8/10, largeSize)
-	replica.ReplicaOf(primary.Port)
-	fleet := harness.Fleet{Primary: primary.Node, Replicas: []*harness.Node{replica.Node}}
-	fleet.Converge()
-	primary.ExpectNumber("sync_full", 2)
-	replica.expectTmpfsBlamed()
 }
