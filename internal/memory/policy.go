@@ -98,7 +98,7 @@ func (u *Usage) Next(a *Attempt) (next, awaited Step) {
 		// Under a volatile policy there may be no keys to evict afterwards.
 		over := excess - u.Reserved
 		return runOrWait(a.Caller <= Writer && (over <= 0 || over <= u.Margin() && !u.Volatile), Evict)
-	case u.mayCompress(a):
+	case u.mayCompress():
 		return runOrWait(a.Caller.Replays() && u.keepsUp(a), Compress)
 	case a.Caller.Replays(), a.Caller != Reserver && excess <= u.Reserved: // a reservation refuses no other write
 		return Run, 0
@@ -128,9 +128,7 @@ func (u *Usage) diskKeepsUp(a *Attempt) bool {
 func (u *Usage) hopeless() bool { return u.Used/bestRatio > u.MaxMemory }
 
 // mayCompress reports whether waiting for compression may help.
-func (u *Usage) mayCompress(a *Attempt) bool {
-	return a.Results[Compress] == Working || u.Compressible && !u.hopeless()
-}
+func (u *Usage) mayCompress() bool { return u.Compressible && !u.hopeless() }
 
 // keepsUp reports whether the data is so close to the goal that the caller may go on while a step catches up.
 func (u *Usage) keepsUp(a *Attempt) bool {
@@ -150,9 +148,9 @@ func (u *Usage) mayEvict(a *Attempt) bool {
 	case !u.Evicts():
 		return false
 	case a.Caller == CacheLoader:
-		return !u.mayCompress(a) && u.Short() && u.Used > capacityOf(u.Machine)
+		return !u.mayCompress() && u.Short() && u.Used > capacityOf(u.Machine)
 	case a.Caller == Reserver:
-		return a.Results[Compress] != Working
+		return a.Results[Compress] != Working || !u.mayCompress()
 	}
 	return !a.Caller.Replays()
 }

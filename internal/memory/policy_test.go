@@ -34,6 +34,8 @@ func TestNext(t *testing.T) {
 		{"before a search", over(1), Attempt{Results: results{Compress: Spent}}, Wait},
 		{"after a search", with(over(1), searched), Attempt{Results: results{Compress: Spent}}, Refuse},
 		{"a replay", with(over(1), searched), Attempt{Caller: Loader, Results: results{Compress: Spent}}, Run},
+		{"a replay that can only compress its own values", with(over(20*mb), searched),
+			Attempt{Caller: Loader, Results: results{Compress: Working}}, Run},
 		{"a write within the margin", over(0), Attempt{Need: 10 * mb}, Run},
 		{"a write beyond it", over(0), Attempt{Need: 11 * mb}, Compress},
 		{"a write that can never fit", with(over(-150*mb), cache), Attempt{Need: 171 * mb}, Refuse},

@@ -204,7 +204,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 		work += len(members) + 1 // a bucket counts like a member
 		afterSlice = next
 	}
-	_, pos := c.elements(large, part, 0, nil)
+	_, pos, _ := c.elements(large, part, 0, nil)
 	if pos != afterSlice {
 		t.Errorf("while nobody waited, the walker stopped at %#x; want a whole slice, up to %#x", pos, afterSlice)
 	}
@@ -217,7 +217,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	testkit.Eventually(t, "the partition is wanted", part.mu.Wanted)
 	bucket, afterBucket := large.table.Scan(part.heap, pos, nil)
 	saver.elements.Store(0)
-	_, pos = c.elements(large, part, pos, nil)
+	_, pos, _ = c.elements(large, part, pos, nil)
 	if saved := int(saver.elements.Load()); saved != len(bucket) || pos != afterBucket {
 		t.Errorf("while somebody waited, the walker saved %d members up to %#x; want one bucket, %d up to %#x",
 			saved, pos, len(bucket), afterBucket)
