@@ -117,7 +117,7 @@ func (p *moveMany) run(c *command.Ctx) (done bool, err error) {
 // inNewOrder returns a reader of the n elements that leave l, in the order in which they will lie in the destination.
 func (p *moveMany) inNewOrder(l *list.List, n int) list.Reader {
 	first := 0
-	if p.from == back {
+	if !p.from {
 		first = l.Len() - n
 	}
 	if !p.bulk && p.from == p.to {
