@@ -129,10 +129,12 @@ func (v *evictor) timeFor(c memory.Caller, hurry bool) time.Duration {
 // compress takes the step memory.Compress. A replay turns to the tier once a search has found nothing more in memory.
 func (v *evictor) compress(h helper, c memory.Caller, goal int64, hurry bool) memory.Result {
 	result := v.compressor.Shrink(h.tx, c, goal, v.timeFor(c, hurry))
-	if result == memory.Spent && c.Replays() && v.offloader != nil && v.compressor.Exhausted() {
-		if u := v.Usage(h); v.offloader.Repack(h.tx, &u) {
-			return memory.Working
-		}
+	if !c.Replays() || v.offloader == nil || !v.compressor.Exhausted() {
+		return result
+	}
+	for u := v.Usage(h); u.Used > goal && v.offloader.Repack(h.tx, &u); u = v.Usage(h) {
+		v.offloader.MakeRoom(h.tx)
+		result = memory.Working
 	}
 	return result
 }
