@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"weak"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/datatype/list"
@@ -161,6 +162,40 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			t.Errorf("apart %v: %d records were handed over; of them %d bytes waited, want at most %d",
 				apart, next, most, limit)
 		}
+	}
+}
+
+// One script can freeze thousands of values, and each gets a buffer when it is saved.
+func TestSavedValuesLeaveNoBuffers(t *testing.T) {
+	const values = 10
+	f := newFixture(t)
+	f.LockAll()
+	for i := range values {
+		k := KeyOf(fmt.Append(nil, i))
+		s := set.New(f.Heap(k), value.KindSet)
+		for n := range freezeFrom {
+			s.Add(&testLimits, set.Text(fmt.Append(nil, "member:", n)))
+		}
+		f.Store(k, s.Kind, s.Word, NoExpiry)
+	}
+	saver := &rawSaver{}
+	c := f.Global().StartSnapshot(saver, saver)
+	for i := range values {
+		f.Mutate(KeyOf(fmt.Append(nil, i)))
+	}
+	f.Unlock()
+	f.workerLock.Unlock()
+	first, kept := weak.Make(c.frozen[0]), true
+	testkit.NoError(t, c.Walk(func([]byte) error {
+		if c.Saved() == values/2 {
+			runtime.GC()
+			kept = first.Value() != nil
+		}
+		return nil
+	}))
+	f.workerLock.Lock()
+	if kept {
+		t.Error("the snapshot keeps the state of a value that it has saved")
 	}
 }
 

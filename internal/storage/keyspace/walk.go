@@ -224,7 +224,7 @@ func (c *Snapshot) saveFrozen(put func(p []byte)) {
 			return
 		}
 		f := c.frozen[0]
-		c.frozen = c.frozen[1:]
+		c.frozen[0], c.frozen = nil, c.frozen[1:] // or the queue would keep the buffers of all saved values
 		c.mu.Unlock()
 		put(append(c.walker.Select(nil, f.db), f.head...))
 		switch {
