@@ -183,6 +183,8 @@ func (v *evictor) evictKeys(h helper, goal int64, maxTime time.Duration) memory.
 		return used - goal - max(reserved-still, 0)
 	}
 	h.sampler.SparedBytes = v.offloader.SparedBytes()
+	inUse := &v.s.ks.Compression.Expansion
+	wasCrowded := inUse.Crowded()
 	for n, over := 1, excess(); over > 0; n++ {
 		credit := v.tierCredit()
 		freed := h.sampler.Evict(h.tx, except)
@@ -193,6 +195,9 @@ func (v *evictor) evictKeys(h helper, goal int64, maxTime time.Duration) memory.
 			return memory.Stalled
 		case freed == 0:
 			return memory.Spent
+		case !wasCrowded && inUse.Crowded(): // the idle keys are gone, so the values in use may be compressed now
+			v.compressor.Resume()
+			return memory.Working
 		}
 		over -= freed + max(v.tierCredit()-credit, 0) // evicting a cold key frees its place on the disk
 		if n%keysPerClockRead == 0 {

@@ -235,6 +235,28 @@ func TestFullCacheEvictsForValuesInUse(t *testing.T) {
 	}
 }
 
+// The values in use fit only while most of them are compressed, so a cache must not evict one to expand another.
+func TestCrowdedCacheKeepsValuesInUse(t *testing.T) {
+	testkit.Slow(t)
+	const keys = 1500
+	c := start(t, append(limited, "--maxmemory-policy", "allkeys-lru")...).Dial(t)
+	load(c, 0, keys, func(n int) string { return strings.Repeat(strings.Repeat("\x00", 4000)+testkit.Noise(n, 96), 8) })
+	var reads [][]string
+	for n := range keys {
+		reads = append(reads, []string{"GETBIT", "key:" + strconv.Itoa(n), "7"})
+	}
+	before := c.MustDo("DBSIZE").Int()
+	for range 10 * memory.SteadyUses {
+		c.Pipeline(reads...)
+		if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak {
+			t.Fatalf("the data takes %d bytes, want at most %d", data, dataPeak)
+		}
+	}
+	if lost := before - c.MustDo("DBSIZE").Int(); lost > before/50 {
+		t.Errorf("reads have evicted %d of %d keys, want at most a fiftieth", lost, before)
+	}
+}
+
 // A hash whose fields expire cannot be compressed.
 func TestExpiringFieldsStayNearTheLimit(t *testing.T) {
 	testkit.Slow(t)

@@ -69,6 +69,9 @@ func (r *throttle) charge(now clock.Mono, worked time.Duration) {
 
 func (r *throttle) overworked(now clock.Mono) bool { return r.paidUntil.Load().Sub(now) > maxDebt }
 
+// Resume ends a pause of Shrink, because there is more to compress.
+func (c *Compressor) Resume() { c.throttle.reset() }
+
 // Shrink compresses until no more than goal bytes are in use, for about maxTime at most. It gives up when that does not
 // pay. The owner of tx holds its worker lock and has no partition locked.
 //

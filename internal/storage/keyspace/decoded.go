@@ -95,10 +95,8 @@ func (t *Txn) noteOverwrite(k Key, o value.Object) {
 // inSteadyUse reports whether o, the value of k, is known to be used again and again.
 func (t *Txn) inSteadyUse(k Key, o value.Object) bool {
 	policy := &t.ks.Compression.Expansion
-	if o.Compressed() {
-		return o.Reads().Get(t.now.Unix(), policy.Window()) >= memory.SteadyUses/2
-	}
-	return policy.Marked(k.Hash) && !t.access.Unused(o.Rec, policy.Window())
+	return policy.Marked(k.Hash) && !t.access.Unused(o.Rec, policy.Window()) ||
+		o.Compressed() && o.Reads().Get(t.now.Unix(), policy.Window()) >= memory.SteadyUses/2
 }
 
 // endDecoded frees the copies, and compresses the values that have no room.
