@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 const (
 	containerSize = 128 << 20
 	advisedMemory = "64mb"
+	margin        = 4 << 20 // a sixteenth of that
 )
 
 // confine returns k in a memory cgroup of its own. Without the rights for that, the server only knows of the limit.
@@ -39,6 +41,7 @@ func confine(t *testing.T, k harness.Kind) harness.Kind {
 type state struct {
 	digest     string
 	keys, docs int64
+	holder     *harness.Node // has that data
 }
 
 // startAllAgain checks that servers with the same settings and limit can load and follow what each shard holds.
@@ -49,24 +52,29 @@ func (r *run) startAllAgain() {
 		primary := r.primary(shard)
 		want := restingState(primary)
 		expectAll := func(when string) {
+			now := r.expectWhatFits(when, r.primary(shard), want)
 			for _, n := range r.copiesOf(shard) {
 				n.AwaitOffsetOf(r.primary(shard))
-				r.expectState(when, n, want)
+				r.expectState(when, n, now)
+			}
+			if !r.isSharded() { // or the query would cover all shards
+				r.expectIndex(when, r.primary(shard), now)
 			}
 		}
-		expectAll("at the end")
-
-		loaded := r.startFromSnapshot(primary)
-		r.expectState("from the snapshot", loaded, want)
-		r.expectIndex("from the snapshot", loaded, want)
-		loaded.Kill()
 
 		replica := harness.StartMember(r.t, r.newKind())
 		replica.ReplicaOf(clientPort(primary))
 		replica.AwaitOffsetOf(primary)
 		r.expectState("as a new replica", replica, want)
 		r.expectIndex("as a new replica", replica, want)
-		replica.Kill()
+		replica.Run("CLIENT PAUSE %d WRITE", dayMillis) // so that it evicts nothing
+		replica.Run("REPLICAOF NO ONE")
+		want.holder = replica
+		expectAll("at the end")
+
+		loaded := r.startFromSnapshot(primary)
+		r.expectIndex("from the snapshot", loaded, r.expectWhatFits("from the snapshot", loaded, want))
+		loaded.Kill()
 
 		if g, ok := r.servers.(groups); ok {
 			follower := g.Groups[shard].Followers()[0]
@@ -81,9 +89,7 @@ func (r *run) startAllAgain() {
 			r.settle()
 		}
 		expectAll("from the log")
-		if !r.isSharded() { // or the query would cover all shards
-			r.expectIndex("from the log", r.primary(shard), want)
-		}
+		replica.Kill()
 	}
 }
 
@@ -114,6 +120,40 @@ func (r *run) startFromSnapshot(source *harness.Node) *harness.Node {
 	n := r.newKind().Start(r.t, "dir "+testkit.Quote(dir), "appendonly no")
 	n.AwaitField("loading", "0")
 	return n
+}
+
+// expectWhatFits is expectState for a primary, and returns the state that it has. The size of the same data varies with
+// dictionaries and hash seeds, and a cache evicts what then lies above maxmemory. That has to be within the margin.
+func (r *run) expectWhatFits(when string, n *harness.Node, want state) state {
+	if r.keepsAllKeys() {
+		r.expectState(when, n, want)
+		return want
+	}
+	got := restingState(n)
+	if got.digest == want.digest {
+		return got
+	}
+	var kept, lostBytes int64
+	for keys := range slices.Chunk(want.holder.Do("KEYS", "*").Texts(), 1000) {
+		query := append([]string{"DEBUG", "DIGEST-VALUE"}, keys...)
+		before, after := want.holder.Do(query...).Texts(), n.Do(query...).Texts()
+		for i, key := range keys {
+			switch {
+			case after[i] == before[i]:
+				kept++
+			case strings.Trim(after[i], "0") == "":
+				lostBytes += want.holder.Do("MEMORY", "USAGE", key).Int()
+			default:
+				r.t.Fatalf("%s: port %s has another value of %s", when, n.Port, key)
+			}
+		}
+	}
+	r.t.Logf("%s: port %s has evicted %d keys of %d bytes", when, n.Port, want.keys-kept, lostBytes)
+	if kept != got.keys || kept == want.keys || lostBytes > margin {
+		r.t.Fatalf("%s: port %s has %d keys, and %d of the %d former ones; want only evictions, of up to %d bytes",
+			when, n.Port, got.keys, kept, want.keys, margin)
+	}
+	return got
 }
 
 func (r *run) expectState(when string, n *harness.Node, want state) {
