@@ -43,10 +43,18 @@ func (e *Engine) MeasureClients() {
 
 // ClientBuffers returns the bytes that clients held beyond what an idle connection needs, when they were last measured.
 func (in Inspection) ClientBuffers() (bytes int64) {
-	for _, s := range in.worker.engine.Sessions.Snapshot() { // including those that have sent QUIT
+	for _, s := range in.closable() {
 		bytes += int64(s.Usage.Buffers)
 	}
 	return bytes
+}
+
+// closable returns the sessions whose end would free their buffers, including those that have sent QUIT. A running
+// command keeps them anyway, and its client would only lose the reply.
+func (in Inspection) closable() []*session.Session {
+	return slices.DeleteFunc(in.worker.engine.Sessions.Snapshot(), func(s *session.Session) bool {
+		return s.Is(session.Detached)
+	})
 }
 
 // stuckWeight is how many times the buffers of a stuck or unauthenticated client count when a client has to be closed.
@@ -69,13 +77,8 @@ func closingPriority(s *session.Session) int {
 //
 // CLIENT NO-EVICT protects nobody here, because the alternative is that the server is killed.
 func (in Inspection) CloseLargestClients(bytes int64) {
-	all := in.worker.engine.Sessions.Snapshot()
-	limiter := in.worker.engine.Limiter
-	exhausted := limiter.Exhausted()
-	var remaining int64
-	for _, s := range all {
-		remaining += int64(s.Usage.Buffers)
-	}
+	all, limiter := in.closable(), in.worker.engine.Limiter
+	exhausted, remaining := limiter.Exhausted(), in.ClientBuffers()
 	slices.SortFunc(all, func(a, b *session.Session) int { return cmp.Compare(closingPriority(b), closingPriority(a)) })
 	for _, s := range all {
 		mayFinish := !s.Usage.Stuck && !exhausted

@@ -20,7 +20,8 @@ func TestCompressedData(t *testing.T) {
 		cell{"hashes-in-turn", hashes.inTurn}, cell{"hashes-at-once", hashes.atOnce},
 		cell{"lists-at-once", longLists.atOnce}, cell{"streams-at-once", shortStreams.atOnce},
 		cell{"bitmaps-in-turn", bitmaps.inTurn}, cell{"growing-lists-at-once", growingLists.atOnce},
-		cell{"script-in-group", scriptInGroup}, cell{"expiring-fields", expiringFields},
+		cell{"script-in-group", scriptInGroup}, cell{"expiring-fields", expiringFields(4000, 100)},
+		cell{"expiring-fields-of-many", expiringFields(60_000, 8)},
 		cell{"turned-off", compressionTurnedOff}, cell{"large-strings", largeStrings},
 		cell{"large-elements", largeElements},
 	))
@@ -150,10 +151,19 @@ func (s *server) expectRestart(f format, keys int) {
 }
 
 // expiringFields makes hashes plain for good, with a command that maxmemory does not stop.
-func expiringFields(tr *trial) {
-	sh := shape{hashes.values, hashes.create, func(n int) [][]string {
-		return [][]string{{"HEXPIRE", keyOf(n), "99999", "FIELDS", "1", strconv.Itoa(100 * n)}}
-	}}
+func expiringFields(values, fields int) func(*trial) {
+	return shape{values,
+		func(n int) [][]string {
+			return lineOf("HSET", n, fields, func(i int) []string { return []string{strconv.Itoa(i), prose(i)} })
+		},
+		func(n int) [][]string {
+			return [][]string{{"HEXPIRE", keyOf(n), "99999", "FIELDS", "1", strconv.Itoa(fields * n)}}
+		},
+	}.untilRefused
+}
+
+// untilRefused fills the container with one transaction, whose client has to get the reply.
+func (sh shape) untilRefused(tr *trial) {
 	s := tr.start(aof.setting)
 	mustWrite(s.ordinary, tr, sh.values, sh.create)
 	s.ordinary.MustDo("MULTI")
