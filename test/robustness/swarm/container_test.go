@@ -24,6 +24,7 @@ const (
 // confine returns k in a memory cgroup of its own. Without the rights for that, the server only knows of the limit.
 func confine(t *testing.T, k harness.Kind) harness.Kind {
 	testkit.SkipUnderRace(t, "its shadow memory fits in no container")
+	k.WaitLimit = 5 * time.Minute // with compression and a tier, a snapshot can have a gigabyte
 	if err := harness.CheckCgroups(); err != nil {
 		t.Logf("the kernel does not enforce the limit: %v", err)
 		return k.With(fmt.Sprint("memory-limit ", containerSize))
