@@ -59,9 +59,8 @@ var expiryMark = []byte("!!expire!!")
 
 // mixObject mixes in the value of a key.
 func (d *digest) mixObject(o value.Object) {
-	class := o.Class()
 	d.mixInt(typeNumbers[o.CoreTypeName()])
-	class.Digest(d, o)
+	o.Digest(d)
 	if o.Rec.HasExpiry() {
 		d.add(expiryMark)
 	}

@@ -164,7 +164,7 @@ func digest(o value.Object, whole bool) uint32 {
 		d.Part(binary.LittleEndian.AppendUint64(nil, uint64(o.Rec.Expiry())))
 	}
 	if whole {
-		o.Class().Digest(&d, o)
+		o.Digest(&d)
 	}
 	return d.ordered + d.unordered
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/memory"
 	"sigrun/internal/testkit"
 )
 
@@ -234,6 +235,19 @@ func TestOftenReadNodesExpand(t *testing.T) {
 			inBatches(c, 0, entries, k.read, func(int, testkit.Reply) bool { return true })
 			return c.InfoInt("sigrun_compressed_values") <= 4
 		})
+	}
+}
+
+// A full cache would evict keys for them.
+func TestDigestsExpandNoNodes(t *testing.T) {
+	c := start(t, eager...).Dial(t)
+	oneQueue.fill(c, 1500)
+	oneStream.fill(c, 1500)
+	testkit.Eventually(t, "compression", func() bool { return c.InfoInt("sigrun_compressed_values") > 200 })
+	before := c.InfoInt("sigrun_compression_expansions")
+	c.Pipeline(repeated(2*memory.SteadyUses, "DEBUG", "DIGEST")...)
+	if n := c.InfoInt("sigrun_compression_expansions") - before; n > 0 {
+		t.Errorf("digests have expanded %d nodes", n)
 	}
 }
 

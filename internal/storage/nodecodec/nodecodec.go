@@ -102,7 +102,7 @@ func Read(h *offheap.Heap, block offheap.Ref, status *Status) (contents []byte, 
 	if cached := cache.Find(s.Codec, f); cached != nil {
 		return cached, true
 	}
-	if s.Policy.AdmitNode(f, CompressedNode(h, block).Reads, false) {
+	if !h.Peeking && s.Policy.AdmitNode(f, CompressedNode(h, block).Reads, false) {
 		status.InUse = true
 		return nil, false
 	}

@@ -285,3 +285,10 @@ func (o Object) Expand() {
 
 // Reads returns the count of recent reads of the compressed value o.
 func (o Object) Reads() *codec.ReadCount { return (*codec.ReadCount)(o.compressed()[atReads:]) }
+
+// Digest passes the parts of o to d. That is no use of o, so it stays as compressed as it is.
+func (o Object) Digest(d Digester) {
+	o.Heap.Peeking = true
+	defer func() { o.Heap.Peeking = false }()
+	o.Class().Digest(d, o)
+}

@@ -38,6 +38,8 @@ type Heap struct {
 	DecodedNodes any
 	// EditedAudience is like DecodedNodes. It is the codec.Audience of the value whose nodes are being changed.
 	EditedAudience uint64
+	// Peeking is like DecodedNodes. While it is set, reading a node is no use of it.
+	Peeking bool
 
 	postpone func(r Ref, p Purpose) bool
 }
