@@ -29,7 +29,9 @@ const (
 	docStringSize = 1000
 )
 
-func item(i int) string     { return fmt.Sprintf("%0200d", i) }
+// item does not compress, or reading the list would rightly make it grow and evict keys.
+func item(i int) string { return fmt.Sprintf("%08d", i) + testkit.Noise(i, 192) }
+
 func member(i int) string   { return fmt.Sprintf("%032d", i) }
 func longText(i int) string { return fmt.Sprintf("name:%0995d", i) }
 
