@@ -143,7 +143,7 @@ func (g *Group) Followers() (followers []*Member) {
 // Public, which may belong to an earlier one.
 func (g *Group) Settle() {
 	g.t.Helper()
-	Await(g.t, "the state ok on all members", func() bool {
+	await(g.t, cmp.Or(g.Members[0].kind.WaitLimit, defaultWaitLimit), "the state ok on all members", func() bool {
 		terms := map[string]bool{}
 		for _, m := range g.Members {
 			if !m.Runs() {

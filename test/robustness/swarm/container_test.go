@@ -106,7 +106,11 @@ func restingState(n *harness.Node) (s state) {
 	}
 	n.Await("the end of eviction", func() bool {
 		info := n.Info()
-		isOver := info.Int(n.T(), "sigrun_memory_data_bytes") > info.Int(n.T(), "maxmemory")
+		limit := info.Int(n.T(), "maxmemory")
+		if info["tier_capacity_bytes"] != "" { // its last bytes count as room, though they are too few for a batch
+			limit += max(info.Int(n.T(), "tier_capacity_bytes")-info.Int(n.T(), "tier_live_bytes"), 0)
+		}
+		isOver := info.Int(n.T(), "sigrun_memory_data_bytes") > limit
 		return !isOver || info["maxmemory_policy"] == "noeviction" || info.Parts("db0")["expires"] == "0"
 	})
 	docs := n.Do("KEYS", hoardedDocs+"*").Elems
