@@ -9,6 +9,7 @@ const (
 // locks.Bug switches on.
 var Locks = []Edit{
 	{"internal/ds/cowlist/cowlist.go", `"sync/atomic"`, "atomic" + simulated},
+	{"internal/ds/cowlist/cowlist.go", `"sync"`, "sync" + simulated},
 	{locking + "workerlock.go", `"sync/atomic"`, "atomic" + simulated},
 	{locking + "workerlock.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
 	{locking + "detach.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
