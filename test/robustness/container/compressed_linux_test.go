@@ -168,8 +168,9 @@ func (sh shape) untilRefused(tr *trial) {
 	mustWrite(s.ordinary, tr, sh.values, sh.create)
 	s.ordinary.MustDo("MULTI")
 	mustWrite(s.ordinary, tr, sh.values, sh.edits)
-	if replies := s.ordinary.MustDo("EXEC").Elems; replies[0].IsError() || replies[len(replies)-1].Cause() != "OOM" {
-		tr.Errorf("the replies go from %v to %v, want success and then OOM", replies[0], replies[len(replies)-1])
+	replies := s.ordinary.MustDo("EXEC").Elems
+	if i := slices.IndexFunc(replies, testkit.Reply.IsError); i <= 0 || replies[i].Cause() != "OOM" {
+		tr.Errorf("the first error is reply %d, %v; want success and then OOM", i, replies[max(i, 0)])
 	}
 	s.expectRestart(aof, sh.values)
 	s.expectRestart(rdb, sh.values)
