@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,10 +41,18 @@ type client struct {
 	sent, answered int64
 }
 
+// inRound returns the lock that c holds during each round.
+func (c *client) inRound() *sync.RWMutex {
+	if c.application == "hoard" {
+		return &c.run.hoarding
+	}
+	return &c.run.inRound
+}
+
 // keepRunning calls work until the test ends. After errNoReply, the work starts over and must not rely on older keys.
 func (c *client) keepRunning(work func(*client)) {
-	c.run.inRound.RLock()
-	defer c.run.inRound.RUnlock()
+	c.inRound().RLock()
+	defer c.inRound().RUnlock()
 	defer c.disconnect()
 	for {
 		err := harness.Try(func() { work(c) })
@@ -65,9 +74,9 @@ func (c *client) endRound() {
 
 // idle is endRound for a round that had nothing to check.
 func (c *client) idle() {
-	c.run.inRound.RUnlock()
+	c.inRound().RUnlock()
 	time.Sleep(thinkTime)
-	c.run.inRound.RLock()
+	c.inRound().RLock()
 	harness.Must(c.run.t.Context().Err())
 }
 

@@ -47,13 +47,13 @@ type state struct {
 
 // startAllAgain checks that servers with the same settings and limit can load and follow what each shard holds.
 func (r *run) startAllAgain() {
-	r.inRound.Lock()
-	defer r.inRound.Unlock()
+	defer r.pause()()
 	for shard := range r.setup.shards {
 		primary := r.primary(shard)
 		want := restingState(primary)
 		expectAll := func(when string) {
 			now := r.expectWhatFits(when, r.primary(shard), want)
+			defer r.primary(shard).Run("CLIENT UNPAUSE")
 			for _, n := range r.copiesOf(shard) {
 				n.AwaitOffsetOf(r.primary(shard))
 				r.expectState(when, n, now)
@@ -71,11 +71,12 @@ func (r *run) startAllAgain() {
 		replica.Run("CLIENT PAUSE %d WRITE", dayMillis) // so that it evicts nothing
 		replica.Run("REPLICAOF NO ONE")
 		want.holder = replica
-		expectAll("at the end")
 
 		loaded := r.startFromSnapshot(primary)
 		r.expectIndex("from the snapshot", loaded, r.expectWhatFits("from the snapshot", loaded, want))
 		loaded.Kill()
+		primary.Run("CLIENT UNPAUSE")
+		expectAll("at the end")
 
 		if g, ok := r.servers.(groups); ok {
 			follower := g.Groups[shard].Followers()[0]
@@ -94,7 +95,8 @@ func (r *run) startAllAgain() {
 	}
 }
 
-// restingState waits until a paused primary has no more keys to expire or to evict.
+// restingState waits until a primary without clients has no more keys to expire or to evict. A tier that is filling its
+// last bytes can cause a late eviction, so the primary's writes are then paused until CLIENT UNPAUSE.
 func restingState(n *harness.Node) (s state) {
 	expiresSoon := func(key string) bool { return n.Do("PTTL", key).Int() < dayMillis/2 }
 	n.Await("the end of the brief keys", func() bool {
@@ -113,6 +115,7 @@ func restingState(n *harness.Node) (s state) {
 		isOver := info.Int(n.T(), "sigrun_memory_data_bytes") > limit
 		return !isOver || info["maxmemory_policy"] == "noeviction" || info.Parts("db0")["expires"] == "0"
 	})
+	n.Run("CLIENT PAUSE %d WRITE", dayMillis)
 	docs := n.Do("KEYS", hoardedDocs+"*").Elems
 	return state{digest: n.Digest(), keys: n.Do("DBSIZE").Int(), docs: int64(len(docs))}
 }

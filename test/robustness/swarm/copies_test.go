@@ -53,8 +53,7 @@ func (r *run) expectEqual(where string, got, want contents) {
 
 // whilePaused calls f while no client writes, and no key is evicted.
 func (r *run) whilePaused(f func()) {
-	r.inRound.Lock()
-	defer r.inRound.Unlock()
+	defer r.pause()()
 	r.setMaxMemory(ampleMemory)
 	f()
 	r.setMaxMemory(r.usualMemory())

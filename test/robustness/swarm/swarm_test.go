@@ -70,8 +70,8 @@ type run struct {
 	localAddrs []string    // each server's address without TLS or relaying
 	tls        *tls.Config // nil without TLS
 
-	// inRound is held for reading during each round of a client. Locking it pauses the applications.
-	inRound sync.RWMutex
+	// inRound is held for reading during each round of a client, and hoarding during each of the hoarder.
+	inRound, hoarding sync.RWMutex
 	// replacedPasswords counts the generations of logins that all servers have revoked.
 	replacedPasswords atomic.Int64
 	// admissions has a key for each request that the rate limiter has counted.
@@ -149,6 +149,16 @@ func (r *run) awaitProgress() {
 	}
 	if r.t.Failed() {
 		r.t.FailNow()
+	}
+}
+
+// pause stops the applications. The hoarder is last, because the others may need it to make room for their rounds.
+func (r *run) pause() (resume func()) {
+	r.inRound.Lock()
+	r.hoarding.Lock()
+	return func() {
+		r.hoarding.Unlock()
+		r.inRound.Unlock()
 	}
 }
 
