@@ -39,7 +39,7 @@ func expectFigures(t *testing.T, r *rig.Rig, names string) {
 // TestSomeCells takes a cell for each way to start servers.
 func TestSomeCells(t *testing.T) {
 	r := rig.WithoutPeer(t, tiny)
-	expectFigures(t, r, "get-p16,list-index,mem-16+16,load-rdb,evict-lru,wait-1,limiter,celery,cores-scan")
+	expectFigures(t, r, "get-p16,list-index,mem-16+16,load-rdb,evict-lru,full-zincrby,wait-1,limiter,celery,cores-scan")
 
 	broken := &cells.Cell{Run: func(r *rig.Rig) rig.Outcome {
 		return r.Each(1, nil, func(_ int, s *harness.Node) float64 { return float64(s.Do("NOSUCH").Int()) })

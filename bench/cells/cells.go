@@ -127,6 +127,7 @@ var All = slices.Concat(
 	cacheCells,
 	recordCells,
 	compressionCells,
+	fullCacheCells,
 	limitCells,
 	tierCells,
 	breadthCells,
