@@ -252,8 +252,8 @@ func TestCrowdedCacheKeepsValuesInUse(t *testing.T) {
 			t.Fatalf("the data takes %d bytes, want at most %d", data, dataPeak)
 		}
 	}
-	if lost := before - c.MustDo("DBSIZE").Int(); lost > before/50 {
-		t.Errorf("reads have evicted %d of %d keys, want at most a fiftieth", lost, before)
+	if lost := before - c.MustDo("DBSIZE").Int(); lost > before/100 {
+		t.Errorf("reads have evicted %d of %d keys, want at most a hundredth", lost, before)
 	}
 }
 
