@@ -47,7 +47,7 @@ var (
 	// ForMemory makes a large SORT, SUNION, MIGRATE, JSON.GET or similar command queue for the temporary memory that
 	// other commands hold. Valkey would run them one after the other, so the client must notice nothing but the delay.
 	// All writes wait for this reason too while memory is short because earlier writes are waiting for a disk, and
-	// while a quorum group lags.
+	// while a quorum group lags. So does a write that would copy many values which a snapshot has yet to save.
 	ForMemory = define(Reason{Name: "Memory", Parked: true})
 	// ForOutput holds back any command of a client that has unsent replies while memory is short, until the replies
 	// have left or the shortage ends. The client's input is still read, since it may send a whole pipeline first.

@@ -44,6 +44,8 @@ type Stream struct {
 	applier *Applier
 	decoder batch.Decoder
 	drains  bool // the running call is Drain
+
+	pinnedSince clock.Mono // since when the next unit waits for pinned strings; 0 if it does not
 }
 
 // CommandError is the error of Apply for a command of the stream that has failed.
@@ -146,7 +148,11 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		if done > 0 {
 			relayed, b.Commands = b.Commands[done-1].End, b.Commands[done:]
 		}
+		wait, waitsForCopies := err.(copiesWait)
 		switch {
+		case waitsForCopies:
+			e.Durability.Flush()
+			s.awaitCopies(wait, changed)
 		case err == errHeld:
 			if e.Limiter.ExhaustedBy(e.Keyspace.Used()) {
 				e.ClientLog.Logf(logs.Warning, "Memory is short. This replica applies no writes until it has "+
@@ -211,6 +217,11 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 	if err := s.admit(len(input)); err != nil {
 		return 0, err
 	}
+	commands, err = a.pool.lead.admitCopies(commands, s.hasWaited(2*memory.GracePeriod))
+	if err != nil {
+		return 0, err
+	}
+	s.pinnedSince = 0
 	done, err = run(commands)
 	a.pool.publish()
 	if done > 0 {

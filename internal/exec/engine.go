@@ -114,6 +114,8 @@ type Engine struct {
 	ClientLog  *logs.Limited // rate-limited log for lines that any client can trigger
 	Dirty      atomic.Int64  // changes since the last save; see PublishChanges
 	Slow       Slow
+	// CloseReaders calls Inspection.CloseReaders. It is needed while the Limiter has a limit.
+	CloseReaders func()
 
 	admission   admission.Services
 	cluster     Cluster // nil without cluster-enabled

@@ -40,8 +40,8 @@ func (w *worker) execute() error {
 	if err := w.lockPartitions(c, s); err != nil {
 		return err
 	}
-	if w.tx.Tiered() {
-		if err := w.fetchCold(c, s); err != nil {
+	if w.tx.Tiered() || w.engine.Keyspace.Snapshotting() {
+		if err := w.prepareValues(c, s); err != nil {
 			return err
 		}
 	}
@@ -133,6 +133,15 @@ func (w *worker) charge(s *session.Session, elapsed time.Duration) {
 		s.Set(session.Yielded, true)
 		w.engine.Slow.Yields.Add(1)
 	}
+}
+
+// prepareValues makes the request wait for a snapshot or for the tier, if its values need that. If it returns an error,
+// it has unlocked the partitions.
+func (w *worker) prepareValues(c *command.Ctx, s *session.Session) error {
+	if err := w.admitCopies(c, s); err != nil || !w.tx.Tiered() {
+		return err
+	}
+	return w.fetchCold(c, s)
 }
 
 // lockPartitions locks the partitions that the command needs, if any, and then sets the time that the command sees as

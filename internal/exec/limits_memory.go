@@ -92,6 +92,16 @@ func (in Inspection) CloseLargestClients(bytes int64) {
 	}
 }
 
+// CloseReaders closes the clients whose unsent replies may pin stored strings.
+func (in Inspection) CloseReaders() {
+	for _, s := range in.closable() {
+		if s.Usage.SharesOutput() && !s.Is(session.Replica) {
+			in.worker.limits.logShortage(s, "it is slow to read a string that has to change")
+			s.Kill(errEvicted)
+		}
+	}
+}
+
 // FlushTracking empties the table of CLIENT TRACKING, and tells the tracking clients to empty their caches.
 func (in Inspection) FlushTracking() {
 	e := in.worker.engine

@@ -69,6 +69,16 @@ func (l *Limiter) Matters(size int64) bool { return size > l.negligible() }
 // Step returns by how much a buffer may grow before its owner asks again, or 0 if no limit is enforced.
 func (l *Limiter) Step() int64 { return negligibleOf(l.Limit()) }
 
+// CopiesAllowed returns how many bytes of old values one write may copy for a snapshot. A command gets a part of the
+// room, so that it seldom waits for the disk. A replay may need all the room that its first run had.
+func (l *Limiter) CopiesAllowed(c Caller) int64 {
+	if c.Replays() {
+		return l.negligible()
+	}
+	l.Poll()
+	return max(l.Room(), 0) / SharedDivisor
+}
+
 // Spare is like Available, as of the last measurement.
 func (l *Limiter) Spare() int64 { return l.Room() - l.negligible() }
 

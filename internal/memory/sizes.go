@@ -29,7 +29,8 @@ const (
 	FreeBytes, FreeDataBytes = 512 << 10, 16 << 10
 	// GarbageFactor is the resident memory that a live byte on the Go heap costs: the heap doubles between collections.
 	GarbageFactor = 2
-	// SharedDivisor limits the reads that can start again to a part of the room, while another read waits for it.
+	// SharedDivisor limits what could wait instead to a part of the room: the copies for a snapshot, and the reads that
+	// can start again while another read waits for memory.
 	SharedDivisor = 4
 
 	// SteadyUses is how many uses of a compressed value, each soon after the last, show that it is in steady use. With

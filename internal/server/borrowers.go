@@ -19,6 +19,10 @@ func (s *Server) newGovernor() *memory.Governor[state.Bits] {
 		},
 		Drop: func(bytes int64) { inspector.Inspect(func(in exec.Inspection) { in.CloseLargestClients(bytes) }) },
 	}
+	s.engine.CloseReaders = func() {
+		s.engine.MeasureClients()
+		inspector.Inspect(exec.Inspection.CloseReaders)
+	}
 	unattended := &memory.Borrower{
 		Bytes: s.net.Unattended.Bytes,
 		Drop: func(bytes int64) {

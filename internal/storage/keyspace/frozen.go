@@ -94,6 +94,7 @@ func (c *Snapshot) freezeText(db int, o value.Object) bool {
 	}
 	pin, ok := c.ks.space.Pin(text)
 	if ok {
+		c.ks.frozenTexts.Add(1)
 		f := &frozen{db: db, key: bytes.Clone(o.Rec.Key()), text: text, pin: pin}
 		f.head, f.tail, _ = c.writers.Ends(o, -1)
 		c.enqueue(f)

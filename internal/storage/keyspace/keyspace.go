@@ -14,7 +14,7 @@
 //
 //	tables.go       which databases have tables
 //	change.go       who hears of a change, and when
-//	snapshot.go     snapshots without fork; also walk.go, handoff.go and frozen.go
+//	snapshot.go     snapshots without fork; also walk.go, handoff.go, frozen.go and copies.go
 //	expire.go       expiry
 //	usage.go        counting the memory in use
 //	evict.go        eviction
@@ -46,6 +46,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/ds/dict"
@@ -118,6 +119,9 @@ type Keyspace struct {
 	handedOff     atomic.Int64  // see SnapshotBytes
 	budget        atomic.Int64  // see SetBudget
 	used          offheap.Total // bytes in use in the partitions' heaps
+
+	frozenTexts      atomic.Int64 // how many strings a snapshot has pinned
+	snapshotProgress event.Signal
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression

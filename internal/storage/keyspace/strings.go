@@ -113,10 +113,13 @@ func (s Strings) Edit(k Key, n int) []byte {
 func EditCost(o value.Object, exists bool, n int) int {
 	if exists && o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		block, old := o.Blob()
-		if n <= o.Heap.Size(block) {
-			return 0
+		switch {
+		case n > o.Heap.Size(block):
+			return o.Heap.MoveCost(block, old, grownSize(n))
+		case o.Heap.Pinned(block):
+			return old
 		}
-		return o.Heap.MoveCost(block, old, grownSize(n))
+		return 0
 	}
 	return grownSize(n)
 }

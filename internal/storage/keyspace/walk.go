@@ -91,6 +91,7 @@ func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
 	put(c.walker.Finish(at.own))
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
+	c.ks.snapshotProgress.Fire()
 	if c.backlogIsFull() {
 		c.saveCold(put)
 	}
@@ -213,6 +214,7 @@ func (c *Snapshot) finish(put func([]byte)) {
 	c.compressed.recycle(nil)
 	c.cold.recycle(nil)
 	c.tables, c.frozen = nil, nil
+	c.ks.snapshotProgress.Fire()
 }
 
 // saveFrozen saves the queued frozen values.
@@ -244,6 +246,7 @@ func (c *Snapshot) saveFrozen(put func(p []byte)) {
 
 // saveText saves f, which is a string.
 func (c *Snapshot) saveText(f *frozen, put func(p []byte)) {
+	defer c.ks.frozenTexts.Add(-1)
 	defer f.pin.Release()
 	next := c.walker.Text(f.key, f.text)
 	c.Pacer.Run(func() bool {

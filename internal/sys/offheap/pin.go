@@ -250,11 +250,16 @@ func copyUnaligned(dst, src []byte) {
 	}
 }
 
+// Pinned reports whether Writable would copy block r.
+func (h *Heap) Pinned(r Ref) bool {
+	return h.space.pins.count.Load() > 0 && h.space.isPinned(h.space.spanOf(r))
+}
+
 // Writable returns a block that the caller may change, as large as block r and with the same
 // first n bytes. That is r, unless r is pinned: then r is freed, and its views are dead.
 func (h *Heap) Writable(r Ref, n int) Ref {
 	s := h.space
-	if s.pins.count.Load() == 0 || !s.isPinned(s.spanOf(r)) {
+	if !h.Pinned(r) {
 		return r
 	}
 	next := h.AllocString(h.Size(r))

@@ -71,11 +71,11 @@ func edit(c *command.Ctx, k keyspace.Key, n int) (e editor, err error) {
 	if found && !m.IsString() {
 		return e, command.ErrWrongType
 	}
-	if found && m.StringLen() >= n {
-		return editor{m: m, b: m.Text()}, nil
-	}
 	if err := c.Reserve(keyspace.EditCost(m.Object, found, n)); err != nil {
 		return e, err
+	}
+	if found && m.StringLen() >= n {
+		return editor{m: m, b: m.Text()}, nil
 	}
 	return editor{b: c.Tx.Strings().Edit(k, n), added: !found, grown: true}, nil
 }

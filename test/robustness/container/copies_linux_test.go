@@ -1,0 +1,147 @@
+package container
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// TestCopies changes all data at once while somebody still needs the old values, which do not fit a second time.
+func TestCopies(t *testing.T) {
+	needCgroups(t)
+	cells := []cell{{"reader", readerOnPrimary}, {"reader-of-replica", readerOnReplica}}
+	for name, c := range changes() {
+		cells = append(cells, cell{name, c.duringSave}, cell{name + "-on-replica", c.duringSaveOfReplica})
+	}
+	playAll(t, size{128 * mb, 50}, noEviction, cells)
+}
+
+// change is data of about changedBytes that does not compress, and small requests that touch all of it.
+type change struct {
+	parts    int
+	create   func(n int) []string
+	requests [][]string
+}
+
+const changedBytes = 56 * mb
+
+func times(count int, line func(n int) []string) (lines [][]string) {
+	for n := range count {
+		lines = append(lines, line(n))
+	}
+	return lines
+}
+
+func changes() map[string]change {
+	const pages, large, nodes = 2800, 280, 8000
+	text := func(parts int) string { return noise(changedBytes / parts) }
+	set := func(parts int) func(int) []string {
+		return func(n int) []string { return []string{"SET", keyOf(n), text(parts)} }
+	}
+	edit := func(n int) []string { return []string{"SETRANGE", keyOf(n), "9", "x"} }
+	names := slices.Concat(times(pages, func(n int) []string { return []string{keyOf(n)} })...)
+	const script = "for _, key in ipairs(KEYS) do server.call('SETRANGE', key, 9, 'x') end"
+	return map[string]change{
+		"transaction": {pages, set(pages), transaction(times(pages, edit)...)},
+		"script":      {pages, set(pages), [][]string{append([]string{"EVAL", script, fmt.Sprint(pages)}, names...)}},
+		"deletion":    {pages, set(pages), [][]string{append([]string{"DEL"}, names...)}},
+		"pipeline":    {large, set(large), times(large, edit)},
+		"bitmap":      bitmap,
+		"list": {
+			nodes, func(int) []string { return []string{"RPUSH", "list", text(nodes)} },
+			transaction(times(nodes, func(n int) []string { return []string{"LSET", "list", fmt.Sprint(n), "x"} })...),
+		},
+		"hash": {
+			pages, func(n int) []string { return []string{"HSET", "hash", keyOf(n), text(pages)} },
+			[][]string{append([]string{"HEXPIREAT", "hash", "4000000000", "FIELDS", fmt.Sprint(pages)}, names...)},
+		},
+	}
+}
+
+var bitmap = change{
+	changedBytes / mb,
+	func(int) []string { return []string{"APPEND", "bitmap", noise(mb)} },
+	[][]string{{"SETBIT", "bitmap", "7", "1"}},
+}
+
+// fill stores the data, and small keys over which a snapshot takes two seconds.
+func (c change) fill(s *server) {
+	mustWrite(s.ordinary, s.tr, c.parts, func(n int) [][]string { return [][]string{c.create(n)} })
+	mustWrite(s.ordinary, s.tr, 2000, func(n int) [][]string { return [][]string{{"SET", strconv.Itoa(n), "1"}} })
+}
+
+func (s *server) beginSlowSave() save {
+	s.Run("CONFIG SET rdb-key-save-delay 1000")
+	return s.begin(bgSave)
+}
+
+func (c change) send(s *server) {
+	for _, reply := range s.ordinary.Pipeline(c.requests...) {
+		if reply.IsError() || slices.ContainsFunc(reply.Elems, testkit.Reply.IsError) {
+			s.tr.Fatalf("got %.200s, want no error", reply)
+		}
+	}
+}
+
+func (v save) expectSuccess() {
+	v.s.AwaitSaves()
+	if status := v.s.Field(v.status); status != "ok" {
+		v.s.tr.Fatalf("%s is %q, want ok", v.status, status)
+	}
+	v.expectFile()
+}
+
+func (c change) duringSave(tr *trial) {
+	s := tr.start()
+	c.fill(s)
+	v := s.beginSlowSave()
+	c.send(s)
+	v.expectSuccess()
+}
+
+// startPair returns a primary without a container, which refuses nothing for the sake of its replica.
+func (c change) startPair(tr *trial) (primary, replica *server) {
+	primary, replica = tr.startOutside(), tr.start()
+	replica.ReplicaOf(primary.Port)
+	replica.AwaitOffsetOf(primary.Node)
+	c.fill(primary)
+	primary.expectCopy(replica)
+	return primary, replica
+}
+
+func (c change) duringSaveOfReplica(tr *trial) {
+	primary, replica := c.startPair(tr)
+	v := replica.beginSlowSave()
+	c.send(primary)
+	v.expectSuccess()
+	primary.expectCopy(replica)
+}
+
+// stallReader has a client ask for the bitmap, and not read it.
+func (s *server) stallReader() *testkit.Client {
+	reader := s.tr.dial(s.plain())
+	reader.Send("GET", "bitmap")
+	s.Await("the GET", func() bool { return s.Info("commandstats")["cmdstat_get"] != "" })
+	return reader
+}
+
+func readerOnPrimary(tr *trial) {
+	s := tr.start()
+	bitmap.fill(s)
+	reader := s.stallReader()
+	if reply := s.ordinary.Do(bitmap.requests[0]...); reply.Cause() != "OOM" {
+		tr.Errorf("SETBIT got %s while a second bitmap does not fit, want OOM", reply)
+	}
+	reader.Close()
+	s.AwaitReply("SETBIT bitmap 7 1", ":")
+}
+
+func readerOnReplica(tr *trial) {
+	primary, replica := bitmap.startPair(tr)
+	replica.stallReader()
+	bitmap.send(primary)
+	primary.expectCopy(replica)
+}
