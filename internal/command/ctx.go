@@ -69,6 +69,8 @@ type Settings struct {
 	// EvictFirst, unless nil, starts evicting keys for a write. The returned event fires when the write should retry.
 	// It is the zero Event if eviction would not help. EvictFirst is safe for concurrent use.
 	EvictFirst func(*Reservation) event.Event
+	// Unpin, unless nil, drops the part of the replication backlog that may have pinned a string of that size.
+	Unpin func(size int)
 	// EndSlice, unless nil, lets a long read yield to other commands. Ctx.EndSlice calls it, except in a transaction, a
 	// script or a replay.
 	EndSlice func(c *Ctx) error

@@ -1,6 +1,11 @@
 package command
 
-import "sigrun/internal/memory/budget"
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/memory/budget"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+)
 
 // A command that lacks memory answers OOM and changes nothing. Its handler has two calls for that, Reserve and
 // ReplyFirst. The rest of this file is for the executor.
@@ -17,6 +22,17 @@ func (c *Ctx) Reserve(size int) error {
 		b.Hold(size) // before the check, so that two commands cannot both pass it
 	}
 	return CheckRoom(c, size)
+}
+
+// ReserveEdit is Reserve for making the string o, if it exists, n bytes long and changing it in place. A string that
+// somebody has pinned has to be copied for that, unless it is only the replication backlog.
+func (c *Ctx) ReserveEdit(o value.Object, exists bool, n int) error {
+	err := c.Reserve(keyspace.EditCost(o, exists, n))
+	if err != nil && exists && keyspace.IsPinned(o) && c.Settings.Unpin != nil {
+		c.Settings.Unpin(o.StringLen())
+		err = c.Reserve(keyspace.EditCost(o, exists, n))
+	}
+	return err
 }
 
 // ReplyFirst calls write, and reports whether the reply has fitted into memory. If not, the handler returns without a
@@ -64,4 +80,10 @@ func EndReservation(c *Ctx) {
 	if !c.meter.budget.Closed() {
 		c.meter.budget.Close()
 	}
+}
+
+// RemovesCount is the keyspace.Removal of a pop, whose last argument may be a count.
+func RemovesCount(_ value.Object, argv [][]byte) int {
+	count, _ := num.ParseInt(argv[len(argv)-1])
+	return int(max(count, 1))
 }

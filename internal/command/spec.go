@@ -61,6 +61,7 @@ const (
 	// MayAddData marks a write that Valkey allows above maxmemory although it can add data, such as EXPIRE. It is
 	// refused there only when the container has no room left.
 	MayAddData
+	EditsString // changes a string of any length in place; see Ctx.ReserveEdit
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the partitions
 	// of those keys itself. A transaction has to lock them beforehand, and so needs all partitions.

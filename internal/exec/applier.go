@@ -44,8 +44,7 @@ type Stream struct {
 	applier *Applier
 	decoder batch.Decoder
 	drains  bool // the running call is Drain
-
-	pinnedSince clock.Mono // since when the next unit waits for pinned strings; 0 if it does not
+	waited  copiesWaits
 }
 
 // CommandError is the error of Apply for a command of the stream that has failed.
@@ -217,11 +216,11 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 	if err := s.admit(len(input)); err != nil {
 		return 0, err
 	}
-	commands, err = a.pool.lead.admitCopies(commands, s.hasWaited(2*memory.GracePeriod))
+	commands, err = a.pool.lead.admitCopies(commands, s.waited)
 	if err != nil {
 		return 0, err
 	}
-	s.pinnedSince = 0
+	s.waited = copiesWaits{}
 	done, err = run(commands)
 	a.pool.publish()
 	if done > 0 {

@@ -3,7 +3,6 @@ package exec
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
@@ -17,15 +16,17 @@ import (
 // This file makes a write wait if it would copy too many old values. keyspace/copies.go has the reason.
 
 func (e *Engine) newCopies(caller memory.Caller) keyspace.Copies {
-	return keyspace.Copies{Allowed: e.Limiter.CopiesAllowed(caller), Step: e.Limiter.Step()}
+	allowed, step := e.Limiter.CopiesAllowed(caller)
+	return keyspace.Copies{Allowed: allowed, Step: step}
 }
 
 func changesKeys(spec *command.Spec) bool {
 	return spec.Is(command.Write) || spec.RunsScript() && !spec.Is(command.ReadOnly)
 }
 
-func writeOf(spec *command.Spec, argv [][]byte, keys []keyspace.Key) keyspace.Write {
-	return keyspace.Write{Keys: keys, Words: len(argv), Edits: spec.Is(command.DenyOOM) || spec.RunsScript()}
+func (e *Engine) writeOf(spec *command.Spec, argv [][]byte, keys []keyspace.Key) keyspace.Write {
+	edits := spec.Is(command.EditsString) || spec.RunsScript()
+	return keyspace.Write{Keys: keys, Argv: argv, Edits: edits, Removal: e.Removals[spec.Name]}
 }
 
 // admitCopies returns a wait if the request in the frame would copy too much. It has then unlocked the partitions.
@@ -41,7 +42,7 @@ func (w *worker) admitCopies(c *command.Ctx, s *session.Session) error {
 	if runsMulti {
 		w.multi.addCopies(c, s, &copies)
 	} else {
-		copies.Add(w.tx, writeOf(c.Spec, c.Argv, c.Keys))
+		copies.Add(w.tx, w.engine.writeOf(c.Spec, c.Argv, c.Keys))
 	}
 	if !copies.TooMuch() {
 		return nil
@@ -58,20 +59,19 @@ func (x *multiExecutor) addCopies(c *command.Ctx, s *session.Session, copies *ke
 		if db, selects := selectedBy(q, c.Tx.Keyspace().Databases()); selects {
 			c.Tx.Select(db)
 		} else if changesKeys(q.Spec) && !copies.Done() {
-			copies.Add(c.Tx, writeOf(q.Spec, q.Argv, x.keys.Find(q.Spec, q.Argv)))
+			copies.Add(c.Tx, x.w.engine.writeOf(q.Spec, q.Argv, x.keys.Find(q.Spec, q.Argv)))
 		}
 	}
 }
 
 // admitCopies returns the first units of commands that may run now. If there are none, the error is a copiesWait. The
-// caller keeps its worker lock until they have run, so that no snapshot begins meanwhile. anyway says that no reader is
-// worth waiting for.
-func (aw *applyWorker) admitCopies(commands []batch.Command, anyway bool) ([]batch.Command, error) {
+// caller keeps its worker lock until they have run, so that no snapshot begins meanwhile.
+func (aw *applyWorker) admitCopies(commands []batch.Command, waited copiesWaits) ([]batch.Command, error) {
 	e := aw.w.engine
 	if e.Limiter.Limit() == 0 || !e.Keyspace.Snapshotting() && e.Keyspace.Space().Pins() == 0 {
 		return commands, nil
 	}
-	copies, progress := e.newCopies(memory.Stream), e.Keyspace.SnapshotProgress()
+	copies, progress := e.newCopies(waited.caller()), e.Keyspace.SnapshotProgress()
 	aw.w.tx.Begin(keyspace.Replay)
 	for n := 0; n < len(commands); {
 		unit := commands[n:][:batch.UnitLen(commands[n:])]
@@ -85,7 +85,7 @@ func (aw *applyWorker) admitCopies(commands []batch.Command, anyway bool) ([]bat
 			return commands[:n], nil
 		case copies.TooMuch():
 			return nil, copiesWait{until: progress}
-		case anyway || e.Limiter.Fits(copies.ForReaders):
+		case waited.forPins >= 2*pollsPerGrace || e.Limiter.Fits(copies.ForReaders):
 			return unit, nil
 		default:
 			return nil, copiesWait{pinned: copies.ForReaders}
@@ -103,7 +103,11 @@ func (aw *applyWorker) addCopies(copies *keyspace.Copies, c *batch.Command) {
 			aw.addCopies(copies, inner)
 		}
 	}
-	tx, keys := aw.w.tx, aw.findKeys(c)
+	tx := aw.w.tx
+	if c.Kind != batch.Change || !c.Spec.Is(command.EditsString) && !tx.Keyspace().Snapshotting() {
+		return
+	}
+	keys := aw.findKeys(c)
 	if len(keys) == 0 || !changesKeys(c.Spec) {
 		return
 	}
@@ -112,7 +116,7 @@ func (aw *applyWorker) addCopies(copies *keyspace.Copies, c *batch.Command) {
 		defer tx.Unlock()
 	}
 	tx.Select(c.DB)
-	copies.Add(tx, writeOf(c.Spec, c.Argv, keys))
+	copies.Add(tx, aw.w.engine.writeOf(c.Spec, c.Argv, keys))
 }
 
 // copiesWait is why the next unit of a stream has no room for its copies.
@@ -123,22 +127,36 @@ type copiesWait struct {
 
 func (copiesWait) Error() string { return "the replication stream waits for room to copy old values" }
 
+// copiesWaits is how long the next unit of a stream has waited.
+type copiesWaits struct {
+	since   clock.Mono // for a snapshot; 0 if it has not
+	forPins int        // in polls
+}
+
+// pollsPerGrace is how often in a memory.GracePeriod a stream looks whether strings are still pinned.
+const pollsPerGrace = 100
+
+// caller lets a stream copy as much as a command if the snapshot is slow, as it is for a peer that does not read.
+func (w copiesWaits) caller() memory.Caller {
+	if w.since != 0 && clock.Real.Mono().Sub(w.since) >= memory.GracePeriod {
+		return memory.Writer
+	}
+	return memory.Stream
+}
+
 // awaitCopies waits for w, or until changed fires. Clients get a grace period to read pinned strings, and are then
 // closed. After a second one the unit runs anyway, since it cannot be refused.
 func (s *Stream) awaitCopies(w copiesWait, changed event.Event) {
-	e := s.applier.engine
-	if w.pinned > 0 {
-		e.Feed.Expect(int(w.pinned))
-		s.pinnedSince = cmp.Or(s.pinnedSince, clock.Real.Mono())
-		if s.hasWaited(memory.GracePeriod) {
-			e.CloseReaders()
-		}
-		w.until = event.After(memory.GracePeriod / 100)
+	if w.pinned == 0 {
+		s.waited.since = cmp.Or(s.waited.since, clock.Real.Mono())
+		event.Wait(context.Background(), w.until, changed, event.After(memory.GracePeriod))
+		return
 	}
-	event.Wait(context.Background(), w.until, changed)
-}
-
-// hasWaited reports whether the stream has been waiting so long for pinned strings.
-func (s *Stream) hasWaited(d time.Duration) bool {
-	return s.pinnedSince != 0 && clock.Real.Mono().Sub(s.pinnedSince) >= d
+	e := s.applier.engine
+	e.Feed.Unpin(int(w.pinned))
+	s.waited.forPins++
+	if s.waited.forPins > pollsPerGrace {
+		e.CloseReaders()
+	}
+	event.After(memory.GracePeriod / pollsPerGrace).Await()
 }

@@ -92,10 +92,11 @@ func (in Inspection) CloseLargestClients(bytes int64) {
 	}
 }
 
-// CloseReaders closes the clients whose unsent replies may pin stored strings.
+// CloseReaders closes the clients whose unsent replies may keep a large string pinned for long.
 func (in Inspection) CloseReaders() {
 	for _, s := range in.closable() {
-		if s.Usage.SharesOutput() && !s.Is(session.Replica) {
+		shared := int64(s.Usage.Shared())
+		if (shared > 0 && s.Usage.Stuck || in.worker.engine.Limiter.Matters(shared)) && !s.Is(session.Replica) {
 			in.worker.limits.logShortage(s, "it is slow to read a string that has to change")
 			s.Kill(errEvicted)
 		}

@@ -18,6 +18,7 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w := &worker{engine: e, sampler: keyspace.NewEvictor()}
 	w.tx = e.Keyspace.NewTxn(workerLock, w)
 	w.tx.Cold().SetDetach(w.waitDetached)
+	w.settings.Unpin = w.engine.Feed.Unpin
 	w.world = World{Tx: w.tx, worker: w}
 	w.turn = turn{workerLock: workerLock, loopIndex: index, tx: w.tx, command: &w.frame.ctx, clock: e.Clock}
 	if index != session.NoWorker {

@@ -69,14 +69,16 @@ func (l *Limiter) Matters(size int64) bool { return size > l.negligible() }
 // Step returns by how much a buffer may grow before its owner asks again, or 0 if no limit is enforced.
 func (l *Limiter) Step() int64 { return negligibleOf(l.Limit()) }
 
-// CopiesAllowed returns how many bytes of old values one write may copy for a snapshot. A command gets a part of the
-// room, so that it seldom waits for the disk. A replay may need all the room that its first run had.
-func (l *Limiter) CopiesAllowed(c Caller) int64 {
-	if c.Replays() {
-		return l.negligible()
-	}
+// CopiesAllowed returns how many bytes of old values one write may copy for a snapshot, and how many more it may hand
+// over before it waits. A command gets a part of the room, so that it seldom waits for the disk. A replay may need all
+// the room that its first run had.
+func (l *Limiter) CopiesAllowed(c Caller) (allowed, step int64) {
 	l.Poll()
-	return max(l.Room(), 0) / SharedDivisor
+	part := max(l.Room(), 0) / SharedDivisor
+	if c.Replays() {
+		return min(part, l.negligible()), part
+	}
+	return part, part
 }
 
 // Spare is like Available, as of the last measurement.

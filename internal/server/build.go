@@ -128,6 +128,7 @@ func (s *Server) buildEngine() {
 		Limiter:     s.limiter,
 		Panics:      s.panics,
 		Evictor:     s.evictor,
+		Removals:    removals(),
 		Persistence: s.core,
 		Scripts:     s.scripts,
 		Hooks: exec.Hooks{

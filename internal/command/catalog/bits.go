@@ -15,7 +15,7 @@ var bitmapRows = rows{
 	},
 	{
 		Name: "bitfield", Arity: -2, Since: "3.2.0",
-		Flags: write | denyOOM, Categories: catBitmap,
+		Flags: write | denyOOM | editsString, Categories: catBitmap,
 		GetKeys: getkeys.Bitfield,
 		Keys: keys(noted(at(1, rw|access|update|variable),
 			"This command allows both access and modification of the key")),
@@ -62,7 +62,7 @@ var bitmapRows = rows{
 	},
 	{
 		Name: "setbit", Arity: 4, Since: "2.2.0",
-		Flags: write | denyOOM, Categories: catBitmap,
+		Flags: write | denyOOM | editsString, Categories: catBitmap,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Writes one bit of a string and returns its old value.",
 		Complexity: "O(1)",

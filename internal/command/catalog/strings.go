@@ -10,7 +10,7 @@ import (
 var stringRows = rows{
 	{
 		Name: "append", Arity: 3, Since: "2.0.0",
-		Flags: write | denyOOM | fast, Categories: catString,
+		Flags: write | denyOOM | fast | editsString, Categories: catString,
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Appends bytes to a string, creating the key if needed.",
 		Complexity: "O(1) amortised over many appends",
@@ -198,7 +198,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "setrange", Arity: 4, Since: "2.2.0",
-		Flags: write | denyOOM, Categories: catString,
+		Flags: write | denyOOM | editsString, Categories: catString,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Overwrites part of a string at an offset, padding with zero bytes if needed.",
 		Complexity: "O(M) for M bytes written",

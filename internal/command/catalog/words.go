@@ -41,6 +41,7 @@ const (
 	visitsLoops          = command.VisitsLoops
 	noData               = command.NoData
 	mayAddData           = command.MayAddData
+	editsString          = command.EditsString
 	noValues             = command.NoValues
 	budgeted             = command.Budgeted
 	sideEffects          = command.SideEffects

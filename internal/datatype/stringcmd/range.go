@@ -20,7 +20,7 @@ func runAppend(c *command.Ctx) error {
 		if int64(n) > c.Settings.MaxBulk {
 			return command.ErrStringTooLong
 		}
-		if err := c.Reserve(keyspace.EditCost(o, found, n)); err != nil {
+		if err := c.ReserveEdit(o, found, n); err != nil {
 			return err
 		}
 		copy(c.Tx.Strings().Edit(k, n)[old:], tail)
@@ -59,7 +59,7 @@ func runSetRange(c *command.Ctx) error {
 		return command.ErrStringTooLong
 	}
 	n = max(n, int(offset)+len(part))
-	if err := c.Reserve(keyspace.EditCost(o, found, n)); err != nil {
+	if err := c.ReserveEdit(o, found, n); err != nil {
 		return err
 	}
 	copy(c.Tx.Strings().Edit(k, n)[offset:], part)

@@ -22,8 +22,8 @@ type Usage struct {
 	movedAt clock.Mono // when Measure last saw moved change
 }
 
-// SharesOutput reports whether the unsent output refers to a stored string or a message, instead of being a copy.
-func (u *Usage) SharesOutput() bool { return u.shared > 0 }
+// Shared returns the bytes of unsent output that refer to a stored string or a message, instead of being a copy.
+func (u *Usage) Shared() int { return u.shared }
 
 // Backlog describes output that the client has not taken yet.
 type Backlog struct {

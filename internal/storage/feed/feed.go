@@ -181,8 +181,12 @@ func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db
 // instead of copied. If drain is set, p is undefined afterwards, and a huge p takes its memory only once.
 func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte, drain bool) (end uint64) {
 	var large []*bigbuf.Shared
+	rest := p
 	if len(p) > partMin {
-		large = share(space, p, drain && len(p) > drainMin) // a copy should not happen under the lock
+		// The last line end gets a regular chunk. The feed could not let go of a pinned value in its last chunk.
+		end := len(p) - len("\r\n")
+		large = share(space, p[:end], drain && len(p) > drainMin) // a copy should not happen under the lock
+		rest = p[end:]
 		defer func() {
 			for _, s := range large {
 				s.Release()
@@ -203,9 +207,7 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte, drain bool) (en
 	for _, s := range large {
 		at = f.putShared(at, s)
 	}
-	if large == nil {
-		at = f.put(at, p)
-	}
+	at = f.put(at, rest)
 	f.publish(at)
 	return at
 }
@@ -286,6 +288,21 @@ func (f *Feed) TrimBacklog(n uint64) {
 	f.backlog.Store(min(n, size))
 	f.settle()
 	f.backlog.Store(size)
+}
+
+// Unpin frees the backlog through its last chunk that may be a stored value of size bytes.
+func (f *Feed) Unpin(size int) {
+	var end uint64
+	f.mu.Lock()
+	for c := f.head; c != nil; c = c.next {
+		if c.held != nil && len(c.buf) >= size/2 {
+			end = c.end()
+		}
+	}
+	f.mu.Unlock()
+	if end > 0 {
+		f.TrimBacklog(f.End() - end)
+	}
 }
 
 // Expect frees the part of the backlog that n more bytes are going to push out.

@@ -31,9 +31,21 @@ type countedKey struct {
 
 // Write describes a command to Copies.Add.
 type Write struct {
-	Keys  []Key // their partitions are locked
-	Words int   // the length of the command line
-	Edits bool  // it may change a string in place
+	Keys    []Key // their partitions are locked
+	Argv    [][]byte
+	Edits   bool    // it may change a string in place
+	Removal Removal // nil if it names each element that it changes
+}
+
+// Removal returns how many elements a command line removes from o, a value with a table, if it has the right type.
+type Removal func(o value.Object, argv [][]byte) int
+
+// elements returns about how many elements of o the write changes.
+func (w *Write) elements(o value.Object) int {
+	if w.Removal != nil {
+		return min(max(w.Removal(o, w.Argv), 0), o.Table().Len())
+	}
+	return len(w.Argv) / len(w.Keys)
 }
 
 // TooMuch reports whether the writes have to wait for Keyspace.SnapshotProgress.
@@ -58,20 +70,20 @@ func (c *Copies) Add(t *Txn, w Write) {
 			if !unsaved && l.part.frozenAt(o) == nil {
 				continue
 			}
-		case !w.Edits, !unsaved && !isPinned(o):
+		case !w.Edits, !unsaved && !IsPinned(o):
 			continue
 		case !unsaved && t.ks.frozenTexts.Load() == 0:
 			sum = &c.ForReaders
 		}
-		*sum += c.cost(countedKey{t.db, k.Hash}, o, w.Words/len(w.Keys))
+		*sum += c.cost(countedKey{t.db, k.Hash}, o, &w)
 		if c.TooMuch() {
 			l.part.preserve(l.tb, o)
 		}
 	}
 }
 
-// cost returns how much more of o a write with so many words may copy.
-func (c *Copies) cost(k countedKey, o value.Object, words int) int64 {
+// cost returns how much more of o w may copy.
+func (c *Copies) cost(k countedKey, o value.Object, w *Write) int64 {
 	class := o.Class()
 	size := int64(o.Rec.Size() + class.Outside(o))
 	cost := size
@@ -82,7 +94,7 @@ func (c *Copies) cost(k countedKey, o value.Object, words int) int64 {
 	case class.Freeze != nil:
 		cost = min(size/int64(max(class.Effort(o), 1)), pinFrom)
 	case o.Table() != nil:
-		cost = size / int64(max(o.Table().Len(), 1)) * int64(words)
+		cost = size / int64(max(o.Table().Len(), 1)) * int64(w.elements(o))
 	}
 	if c.counted == nil {
 		c.counted = map[countedKey]int64{}
@@ -97,9 +109,13 @@ func isLongText(o value.Object) bool {
 	return o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() && o.StringLen() >= pinFrom
 }
 
-func isPinned(blob value.Object) bool {
-	block, _ := blob.Blob()
-	return blob.Heap.Pinned(block)
+// IsPinned reports whether o is a string that a snapshot, a reply or the feed still needs as it is.
+func IsPinned(o value.Object) bool {
+	if o.Rec.Kind() != dict.KindBlob || o.Rec.HasStub() {
+		return false
+	}
+	block, _ := o.Blob()
+	return o.Heap.Pinned(block)
 }
 
 // SnapshotProgress returns an event that fires when the running snapshot has saved what writers have given it, or has

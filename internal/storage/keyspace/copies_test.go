@@ -18,7 +18,7 @@ func TestEarlySavesKeepTheSnapshot(t *testing.T) {
 				keys := []Key{KeyOf(fmt.Appendf(nil, "key:%d", r.Uint64n(12)))}
 				tx.Lock(keys)
 				defer tx.Unlock()
-				new(Copies).Add(tx, Write{Keys: keys, Words: 2, Edits: true})
+				new(Copies).Add(tx, Write{Keys: keys, Argv: make([][]byte, 2), Edits: true})
 			})
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
@@ -12,7 +13,9 @@ import (
 // TestCopies changes all data at once while somebody still needs the old values, which do not fit a second time.
 func TestCopies(t *testing.T) {
 	needCgroups(t)
-	cells := []cell{{"reader", readerOnPrimary}, {"reader-of-replica", readerOnReplica}}
+	cells := []cell{
+		{"reader", readerOnPrimary}, {"reader-of-replica", readerOnReplica}, {"backlog", pinnedByBacklog},
+	}
 	for name, c := range changes() {
 		cells = append(cells, cell{name, c.duringSave}, cell{name + "-on-replica", c.duringSaveOfReplica})
 	}
@@ -54,6 +57,10 @@ func changes() map[string]change {
 			nodes, func(int) []string { return []string{"RPUSH", "list", text(nodes)} },
 			transaction(times(nodes, func(n int) []string { return []string{"LSET", "list", fmt.Sprint(n), "x"} })...),
 		},
+		"range": {
+			pages * 7 / 8, func(n int) []string { return []string{"ZADD", "board", fmt.Sprint(n), text(pages)} },
+			[][]string{{"ZREMRANGEBYRANK", "board", "0", "-2"}},
+		},
 		"hash": {
 			pages, func(n int) []string { return []string{"HSET", "hash", keyOf(n), text(pages)} },
 			[][]string{append([]string{"HEXPIREAT", "hash", "4000000000", "FIELDS", fmt.Sprint(pages)}, names...)},
@@ -64,7 +71,7 @@ func changes() map[string]change {
 var bitmap = change{
 	changedBytes / mb,
 	func(int) []string { return []string{"APPEND", "bitmap", noise(mb)} },
-	[][]string{{"SETBIT", "bitmap", "7", "1"}},
+	[][]string{{"BITFIELD", "bitmap", "INCRBY", "u8", "0", "1"}},
 }
 
 // fill stores the data, and small keys over which a snapshot takes two seconds.
@@ -133,7 +140,7 @@ func readerOnPrimary(tr *trial) {
 	bitmap.fill(s)
 	reader := s.stallReader()
 	if reply := s.ordinary.Do(bitmap.requests[0]...); reply.Cause() != "OOM" {
-		tr.Errorf("SETBIT got %s while a second bitmap does not fit, want OOM", reply)
+		tr.Errorf("the edit got %s while a second bitmap does not fit, want OOM", reply)
 	}
 	reader.Close()
 	s.AwaitReply("SETBIT bitmap 7 1", ":")
@@ -142,6 +149,18 @@ func readerOnPrimary(tr *trial) {
 func readerOnReplica(tr *trial) {
 	primary, replica := bitmap.startPair(tr)
 	replica.stallReader()
+	bitmap.send(primary)
+	primary.expectCopy(replica)
+}
+
+// pinnedByBacklog edits a string that has come in one piece, so that the replica's feed refers to its block.
+func pinnedByBacklog(tr *trial) {
+	primary, replica := tr.startOutside(), tr.start(withAOF...)
+	replica.ReplicaOf(primary.Port)
+	replica.AwaitOffsetOf(primary.Node)
+	set := []string{"SET", "bitmap", strings.Repeat(noise(mb), changedBytes/mb+5)}
+	change{requests: [][]string{set}}.send(primary)
+	replica.AwaitOffsetOf(primary.Node)
 	bitmap.send(primary)
 	primary.expectCopy(replica)
 }

@@ -71,7 +71,7 @@ func edit(c *command.Ctx, k keyspace.Key, n int) (e editor, err error) {
 	if found && !m.IsString() {
 		return e, command.ErrWrongType
 	}
-	if err := c.Reserve(keyspace.EditCost(m.Object, found, n)); err != nil {
+	if err := c.ReserveEdit(m.Object, found, n); err != nil {
 		return e, err
 	}
 	if found && m.StringLen() >= n {
