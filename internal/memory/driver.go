@@ -23,8 +23,8 @@ func (d *DataLimit) Bytes() int64 { return d.bytes.Load() }
 // Configure sets the limit to a result of Limiter.DataLimit, and reports whether it has changed.
 func (d *DataLimit) Configure(limit int64) (changed bool) { return d.set(&d.configured, limit) }
 
-// Freeze lowers the limit to size. With 0, it lifts that again.
-func (d *DataLimit) Freeze(size int64) { d.set(&d.frozenAt, size) }
+// Freeze lowers the limit to a little above size, so that an overwrite evicts nothing. With 0, it lifts that again.
+func (d *DataLimit) Freeze(size int64) { d.set(&d.frozenAt, size+min(size, FreeBytes)) }
 
 func (d *DataLimit) set(part *int64, to int64) (changed bool) {
 	d.mu.Lock()

@@ -182,6 +182,8 @@ func (g *Governor[B]) relieve(now clock.Mono) B {
 	case largest == nil:
 	case largest.Drop != nil && now.Sub(largest.blamedAt) >= GracePeriod:
 		victim = largest
+	case exhausted && g.Limiter.Room() > -g.Limiter.Reserve()/2 && g.CommandsRunning():
+		return g.Congested | g.Exhausted // commands may take nearly all the room, and end or are refused soon
 	case exhausted:
 		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
 	}

@@ -109,6 +109,29 @@ func TestExhaustionEndsTheGracePeriod(t *testing.T) {
 	m.expect("a victim at once", m.clients == 0)
 }
 
+func TestNobodyPaysForACommandThatOvershoots(t *testing.T) {
+	m := newGoverned(t)
+	m.data, m.clients, m.commandsRunning = 229, 20, true
+	m.after(0)
+	m.expect("waiting writes and no victim", m.clients == 20 && m.State.Any(isCongested))
+	m.clients = 23
+	m.after(passInterval)
+	m.expect("a victim once half a reserve is gone", m.clients == 0)
+}
+
+func TestFrozenDataMayBeOverwritten(t *testing.T) {
+	var limit DataLimit
+	limit.Configure(200 * mb)
+	limit.Freeze(100 * mb)
+	for used, want := range map[int64]Step{100*mb + FreeDataBytes: Run, 101 * mb: Evict} {
+		u := limit.Usage(&Limiter{}, used)
+		u.Cache = true
+		if got, _ := u.Next(&Attempt{Caller: Writer, Results: [Run]Result{Compress: Spent}}); got != want {
+			t.Errorf("with %d bytes, the step is %d, want %d", used, got, want)
+		}
+	}
+}
+
 func TestWritesWaitForTheAOF(t *testing.T) {
 	m := newGoverned(t)
 	m.aof, m.clients = 30, 10
