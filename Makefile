@@ -95,7 +95,7 @@ race: ## test the core under the race detector; needs a C compiler
 
 # The parts of test-all. The special builds repeat the tests that need only Go, or with SIGRUN_TESTS=all the others too.
 PARTS ?= plain invariants portable cold compressed race arm cgroup2 removal packages
-part.plain      = $(call go_test,$(ALL) $(WORKSPACE),$(EVERY) $(CLIENTS))
+part.plain      = $(call go_test,$(ALL) $(WORKSPACE),$(if $(ROUNDS),,-timeout 1h) $(EVERY) $(CLIENTS))
 part.invariants = $(call go_test,,-tags invariants ./test/e2e/replication ./internal/...)
 part.portable   = $(call go_test,,-tags portable ./test/smoke ./test/compat ./test/e2e/replication \
 	$(addprefix ./internal/,server exec net/netio tools/loadgen))

@@ -76,8 +76,8 @@ func (f format) filledDatabases(tr *trial) {
 
 func cachedDatabases(tr *trial) {
 	s := tr.start(manyDatabases)
-	s.inEachDatabase(sets(3)...)
-	if s.Number("evicted_keys") == 0 || s.count() == 0 {
-		tr.Error("the cache is not full, or has evicted its newest keys")
+	s.inEachDatabase(sets(6)...) // with three, some hash seeds put them into so few tables that they fit
+	if evicted, newest := s.Number("evicted_keys"), s.count(); evicted == 0 || newest == 0 {
+		tr.Errorf("the cache has evicted %d keys, and has %d of the newest; want some of both", evicted, newest)
 	}
 }
