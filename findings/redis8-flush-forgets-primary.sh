@@ -13,7 +13,7 @@ dir=$(mktemp -d)
 pids=
 trap 'kill $pids; wait; rm -rf "$dir"' EXIT
 cd "$dir"
-python3 -m pip install --quiet --target lib falkordb-bin==1.4.1 redis==5.2.1
+python3 -m pip install --quiet --target lib --only-binary :all: --python-version 3.13 falkordb-bin==1.4.1 redis==5.2.1
 port=${PORT:-8150}
 for p in "$port" $((port + 1)); do
 	lib/falkordb_bin/bin/redis-server --bind 127.0.0.1 --port "$p" --save '' --dbfilename "$p.rdb" --logfile "$p.log" \

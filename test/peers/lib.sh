@@ -36,10 +36,10 @@ download() {
 	return 1
 }
 
-# pip_install PINS FOLDER
+# pip_install PINS FOLDER [OPTION]
 pip_install() {
 	has_pip || { echo "This needs Python 3.11 or newer, with pip." >&2 && return 1; }
-	download "$2" python3 -m pip install --quiet --no-deps --only-binary :all: --require-hashes -r "$1" --target "$2"
+	download "$2" python3 -m pip install --quiet --no-deps --only-binary :all: --require-hashes -r "$1" --target "$2" ${3:-}
 }
 
 # conda_install PINS FOLDER
