@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap bubblewrap debian-archive-keyring prometheus lintian qemu-user-static
       - run: sudo env "PATH=$PATH" CI=true SIGRUN_CHROMIUM=google-chrome make test-all
@@ -55,7 +55,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: sudo apt-get update # Redis 7.0 comes from the distribution
       # Faults mount file systems and create network namespaces, which needs root.

@@ -19,6 +19,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go tool -modfile=test/tools/go.mod govulncheck ./...
