@@ -16,6 +16,7 @@ import (
 func searching(words ...string) program {
 	p := python(words...)
 	p.manifest = "search/requirements.txt"
+	p.fetch = append(p.fetch, "--ignore-requires-python") // langchain-redis names 3.13 as its last version
 	p.env = append(p.env, "PYTHONPATH=DIR:SRC:SRC/../python:SRC/../../../../examples/agent-memory")
 	return p
 }

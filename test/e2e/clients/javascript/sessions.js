@@ -5,7 +5,8 @@
 
 const express = require('express');
 const session = require('express-session');
-const { RedisStore } = require('connect-redis');
+// The package can only be imported by name, and an import ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const { createClient } = require('redis');
 const { ask, strange, url } = require('./application.js');
 const { assert, rejects, run, within } = require('./checks.js');
