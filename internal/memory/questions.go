@@ -81,6 +81,13 @@ func (l *Limiter) CopiesAllowed(c Caller) (allowed, step int64) {
 	return part, part
 }
 
+// Batch returns how many of the wanted bytes a background job may gather before it processes them. While memory is
+// short, twice that is still negligible.
+func (l *Limiter) Batch(wanted int64) int64 {
+	l.Poll()
+	return min(wanted, max((l.Room()-l.Reserve())/SharedDivisor, l.negligible()/2))
+}
+
 // Spare is like Available, as of the last measurement.
 func (l *Limiter) Spare() int64 { return l.Room() - l.negligible() }
 

@@ -135,7 +135,7 @@ func (d *diskTier) apply() {
 	settings := keyspace.TierSettings{
 		MaxMemory: limit, Memory: memory,
 		MinLength: int(cfg.Int(config.TierMinValueSize)), MaxLength: int(readMemory),
-		Available: d.s.limiter.Available,
+		Limiter: d.s.limiter,
 	}
 	if cfg.Bool(config.DebugTierAlways) {
 		settings.Always, settings.MinLength = true, 1

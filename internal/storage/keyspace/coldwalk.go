@@ -33,7 +33,13 @@ type UnreadableError struct {
 }
 
 // backlogLimit returns the target size in bytes of a backlog of cold records that are waiting to be read.
-func (tr *Tier) backlogLimit() int64 { return tr.store.Limits().ReadMemory }
+func (tr *Tier) backlogLimit() int64 {
+	limit := tr.store.Limits().ReadMemory
+	if limiter := tr.settings.Load().Limiter; limiter != nil {
+		return limiter.Batch(limit)
+	}
+	return limit
+}
 
 // passes returns how often a snapshot should go over the keys. tr may be nil.
 func (tr *Tier) passes() int {
@@ -56,9 +62,10 @@ func (c *Snapshot) leavesForLater(o value.Object) bool {
 }
 
 // backlogIsFull reports whether the backlog of cold records is so large that the walker should save it before the end
-// of the pass. This happens when a writer deletes many keys, or a region of the file holds many small values.
+// of the pass. This happens when a writer deletes many keys, a region of the file holds many small values, the keys are
+// long, or memory has become scarce.
 func (c *Snapshot) backlogIsFull() bool {
-	return c.ks.Tier != nil && c.coldQueued.Load()*backlogBytesPerValue > 2*c.ks.Tier.backlogLimit()
+	return c.ks.Tier != nil && c.coldQueued.Load() > 2*c.ks.Tier.backlogLimit()
 }
 
 // coldBacklog holds the cold records that the walker has taken from Snapshot.cold. Each is identified by a tag, which
@@ -101,11 +108,13 @@ func (c *Snapshot) saveCold(put func([]byte)) {
 	}
 	p.heap = offheap.NewPrivateHeap(c.ks.space)
 	defer p.heap.Trim()
-	records := int64(0)
+	var records, size int64
 	for _, block := range p.blocks {
-		records += block.records
+		records, size = records+block.records, size+int64(len(block.bytes))
 	}
-	c.coldQueued.Add(-records)
+	c.coldQueued.Add(-size - records*tier.ScanMemory)
+	// The blocks are freed only together. If they still counted, the snapshot would seem not to advance until then.
+	c.ks.handedOff.Add(-size)
 	if !c.aborted.Load() {
 		c.scanBacklog(&p, int(records), put)
 	}
@@ -113,7 +122,6 @@ func (c *Snapshot) saveCold(put func([]byte)) {
 		o.ReleaseCold()
 	}
 	for _, block := range p.blocks {
-		c.ks.handedOff.Add(-int64(len(block.bytes)))
 		c.cold.recycle(block.bytes)
 	}
 }

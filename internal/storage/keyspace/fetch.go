@@ -60,8 +60,8 @@ func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
 // a time is never refused, and neither is a replay.
 func (c Cold) Fits(bytes int64) bool {
 	tr := c.t.cold.tier
-	available := tr.settings.Load().Available
-	return c.t.in(Replay) || available == nil || bytes <= tr.store.Limits().ReadMemory || bytes <= available(bytes)
+	l := tr.settings.Load().Limiter
+	return c.t.in(Replay) || l == nil || bytes <= tr.store.Limits().ReadMemory || bytes <= l.Available(bytes)
 }
 
 // ForPipeline returns f with the lower size limit that applies to read-ahead for the later requests of a pipeline.

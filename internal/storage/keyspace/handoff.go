@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"sync"
 
+	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
@@ -96,7 +97,7 @@ func (c *Snapshot) handOff(db int, o value.Object) {
 		o.RetainCold()
 		*buf = append(binary.AppendUvarint((*buf)[:0], uint64(db)), o.Rec.Bytes()...)
 		size = c.cold.push(*buf, db, 0)
-		c.coldQueued.Add(1)
+		c.coldQueued.Add(int64(size) + tier.ScanMemory)
 	case o.Compressed():
 		*buf = o.AppendCompressed(binary.AppendUvarint((*buf)[:0], uint64(db)))
 		size = c.compressed.push(*buf, db, 0)

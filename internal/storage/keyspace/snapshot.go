@@ -96,7 +96,7 @@ type Snapshot struct {
 	// cold queues the stubs of cold values, each after its database as a uvarint. Their handles are retained. See
 	// coldwalk.go.
 	cold       handoff
-	coldQueued atomic.Int64 // number of records queued in cold
+	coldQueued atomic.Int64 // the bytes that the records in cold take, including their reading
 
 	pass, passes int   // the walker's current pass over the keys, and the total; see coldwalk.go
 	hasAges      bool  // see showAge

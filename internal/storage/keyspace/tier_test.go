@@ -331,6 +331,21 @@ func TestSnapshotOfColdValues(t *testing.T) {
 	}
 }
 
+// TestReadingColdValuesIsNoBacklog checks the figure by which the governor decides that a snapshot does not advance.
+func TestReadingColdValuesIsNoBacklog(t *testing.T) {
+	const keys = 1000
+	f := newTierFixture(t, false)
+	for i := range keys {
+		f.set(strconv.Itoa(i), testkit.Noise(i, 500))
+	}
+	f.offloadAll()
+	var most int64
+	saved, err := f.walk(func() { most = max(most, f.ks.SnapshotBytes()) })
+	if err != nil || len(saved) != keys || most != 0 {
+		t.Errorf("saved %d values, error %v, backlog %d bytes; want %d and neither", len(saved), err, most, keys)
+	}
+}
+
 func TestSnapshotNamesAnUnreadableValue(t *testing.T) {
 	f := newTierFixture(t, false)
 	for i := range 1000 {
