@@ -81,10 +81,9 @@ func (l *Limiter) CopiesAllowed(c Caller) (allowed, step int64) {
 	return part, part
 }
 
-// Batch returns how many of the wanted bytes a background job may gather before it processes them. While memory is
-// short, twice that is still negligible.
+// Batch returns how many of the wanted bytes work that can go in batches may hold at a time, as of the last
+// measurement. While memory is short, twice that is still negligible.
 func (l *Limiter) Batch(wanted int64) int64 {
-	l.Poll()
 	return min(wanted, max((l.Room()-l.Reserve())/SharedDivisor, l.negligible()/2))
 }
 

@@ -45,7 +45,7 @@ func (d *diskTier) open() (err error) {
 		return err
 	}
 	d.store, err = tier.Open(tier.Options{
-		FS: d.fs, Dir: dir,
+		FS: d.fs, Dir: dir, Affordable: d.s.limiter.Batch,
 		TableGrew: func(bytes int64) { d.s.host.Meter.AddOwn(bytes) },
 		ReadsGrew: func(bytes int64) { d.s.host.Clients.Add(bytes) },
 		ReadTook:  func(elapsed time.Duration) { d.s.host.Tier.ReadTook(elapsed) },
@@ -135,7 +135,7 @@ func (d *diskTier) apply() {
 	settings := keyspace.TierSettings{
 		MaxMemory: limit, Memory: memory,
 		MinLength: int(cfg.Int(config.TierMinValueSize)), MaxLength: int(readMemory),
-		Limiter: d.s.limiter,
+		Available: d.s.limiter.Available,
 	}
 	if cfg.Bool(config.DebugTierAlways) {
 		settings.Always, settings.MinLength = true, 1

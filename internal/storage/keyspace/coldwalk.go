@@ -33,13 +33,7 @@ type UnreadableError struct {
 }
 
 // backlogLimit returns the target size in bytes of a backlog of cold records that are waiting to be read.
-func (tr *Tier) backlogLimit() int64 {
-	limit := tr.store.Limits().ReadMemory
-	if limiter := tr.settings.Load().Limiter; limiter != nil {
-		return limiter.Batch(limit)
-	}
-	return limit
-}
+func (tr *Tier) backlogLimit() int64 { return tr.store.ReadMemory() }
 
 // passes returns how often a snapshot should go over the keys. tr may be nil.
 func (tr *Tier) passes() int {

@@ -21,7 +21,7 @@ const requestDivisor, pipelineDivisor = 2, 16
 func (c Cold) NewFetch() Fetch { return c.newFetch(requestDivisor) }
 
 func (c Cold) newFetch(divisor int64) Fetch {
-	return Fetch{limit: max(c.t.cold.tier.store.Limits().ReadMemory/divisor, 1)}
+	return Fetch{limit: max(c.t.cold.tier.store.ReadMemory()/divisor, 1)}
 }
 
 // Collect adds the cold values of the keys to f until it is full, and returns how many keys it has looked at. Their
@@ -60,8 +60,8 @@ func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
 // a time is never refused, and neither is a replay.
 func (c Cold) Fits(bytes int64) bool {
 	tr := c.t.cold.tier
-	l := tr.settings.Load().Limiter
-	return c.t.in(Replay) || l == nil || bytes <= tr.store.Limits().ReadMemory || bytes <= l.Available(bytes)
+	available := tr.settings.Load().Available
+	return c.t.in(Replay) || available == nil || bytes <= tr.store.ReadMemory() || bytes <= available(bytes)
 }
 
 // ForPipeline returns f with the lower size limit that applies to read-ahead for the later requests of a pipeline.

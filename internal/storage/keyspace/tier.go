@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/memory"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/bigbuf"
@@ -56,8 +55,8 @@ type TierSettings struct {
 	MaxMemory            int64 // the maxmemory setting; 0 means no limit
 	Memory               int64 // MaxMemory, or a default, capped at the machine's memory
 	MinLength, MaxLength int   // bounds on value.Object.FlatLength for a value to be offloaded
-	// Limiter bounds the cold values of one command, and the backlog of a snapshot. It is nil for no bound.
-	Limiter *memory.Limiter
+	// Available is memory.Limiter.Available, which bounds the cold values of one command. It is nil for no bound.
+	Available func(wanted int64) int64
 	// Always is for tests. Each Txn offloads the values that it has changed or recalled, before it unlocks them.
 	Always bool
 }

@@ -35,7 +35,7 @@ type fetcher struct {
 	mu        sync.Mutex
 	reads     map[uint32]*read // keyed by Handle.ID
 	started   int64            // the sum of Batch.started
-	waitQueue []*Batch         // Batches waiting for started to drop below Limits.ReadMemory
+	waitQueue []*Batch         // Batches waiting for started to drop below Store.ReadMemory
 }
 
 // read brings one value into memory.
@@ -140,11 +140,19 @@ func (b *Batch) Wait() {
 	}
 }
 
+// ReadMemory returns how many bytes the reads may take at present.
+func (s *Store) ReadMemory() int64 {
+	if s.opt.Affordable == nil {
+		return s.Limits().ReadMemory
+	}
+	return s.opt.Affordable(s.Limits().ReadMemory)
+}
+
 // advanceQueue starts queued Batches while there is memory for their values. The caller holds the fetcher's lock.
 func (s *Store) advanceQueue() {
 	f := &s.fetcher
 	n := 0
-	for ; n < len(f.waitQueue) && (f.started == 0 || f.started < s.Limits().ReadMemory); n++ {
+	for ; n < len(f.waitQueue) && (f.started == 0 || f.started < s.ReadMemory()); n++ {
 		f.waitQueue[n].queued = false
 		f.waitQueue[n].start()
 	}

@@ -66,6 +66,8 @@ type Options struct {
 	TableGrew, ReadsGrew func(bytes int64)
 	// ReadTook receives the duration of each successful read for a Batch.
 	ReadTook func(elapsed time.Duration)
+	// Affordable lowers Limits.ReadMemory while the process has less to spare.
+	Affordable func(wanted int64) int64
 }
 
 // Limits are the settings of a Store that can change.
