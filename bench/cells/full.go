@@ -18,7 +18,7 @@ var fullCacheCells = []Cell{
 	fullCell("hincrby", profile, "HINCRBY used:### visits 1", "the same for HINCRBY on hashes of 60 documents"),
 	fullCell("sismember", team, "SISMEMBER used:### player:17", "the same for SISMEMBER on sets of 700 members"),
 	fullCell("lrange", chatLog, "LRANGE used:### 30 34", "the same for LRANGE on lists of 60 documents"),
-	fullCell("get", webPage, "GET used:###", "the same for GET of ten documents"),
+	fullCell("page", webPage, "GET used:###", "the same for GET of ten documents"),
 }
 
 const (
