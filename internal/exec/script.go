@@ -35,7 +35,7 @@ type Script struct {
 	noEffects bool
 	busy      bool
 	starved   bool // see Starved
-	tooLong   bool // the last reply exceeded lua-memory-limit, which is an ordinary error
+	tooLong   bool // see ReplyTooLong
 	killState atomic.Int32
 }
 

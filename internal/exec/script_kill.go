@@ -45,6 +45,10 @@ func (sc *Script) starve() bool {
 // Starved reports whether the script has to end for lack of memory. It stays valid after End.
 func (sc *Script) Starved() bool { return sc.starved }
 
+// ReplyTooLong reports whether the last reply has exceeded lua-memory-limit. The script may catch that error. It stays
+// valid after End.
+func (sc *Script) ReplyTooLong() bool { return sc.tooLong }
+
 func (sc *Script) hasEffects() bool { return sc.changes > 0 || sc.outer.Outcome.Published }
 
 // Discard is called before End for a script that was killed. It takes back the script's effects, and so those of its

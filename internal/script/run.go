@@ -144,7 +144,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	if sc.Starved() {
 		return budget.ErrMemory
 	}
-	c.Outcome.Starved = st.Starved && err != nil
+	c.Outcome.Starved = (st.Starved || sc.ReplyTooLong()) && err != nil
 	return replyWith(c, sc, ret, err)
 }
 

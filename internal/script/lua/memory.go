@@ -36,7 +36,7 @@ func (st *State) makeRoom(n int) {
 		st.current().Raise(String(errMemory + " (the server has no more to spare)"))
 	}
 	if !st.reserve(st.used+n, st.MemoryLimit, attainable) {
-		st.current().Raise(st.limitError())
+		st.current().Raise(st.starve())
 	}
 	st.used += n
 	st.check()
@@ -73,7 +73,7 @@ func (st *State) sweep(dropped int) {
 	runtime.GC()
 	if heapBytes(objectsMetric) > st.heap+3*limit {
 		// The script holds memory that was never accounted for. It must not catch this error and go on.
-		panic(&Error{Value: st.limitError(), fatal: true})
+		panic(&Error{Value: st.starve(), fatal: true})
 	}
 }
 
@@ -106,8 +106,9 @@ func (st *State) Collect() {
 	}
 }
 
-// limitError is the error of a script that has reached MemoryLimit.
-func (st *State) limitError() Value {
+// starve notes that a script has reached MemoryLimit, and returns its error.
+func (st *State) starve() Value {
+	st.Starved = true
 	return String(MemoryError(cmp.Or(st.LimitName, "the limit"), st.MemoryLimit).Error())
 }
 

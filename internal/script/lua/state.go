@@ -28,7 +28,7 @@ type State struct {
 	// Available, unless nil, returns how many more bytes the process can have, after trying to free wanted bytes. A run
 	// asks whenever it has outgrown its reservation.
 	Available func(wanted int) int
-	// Starved is set when the process has no memory for a run, even if it catches the error. The host clears it.
+	// Starved is set when a run is refused memory, even if it catches the error. The host clears it.
 	Starved bool
 	// LimitName is what users call MemoryLimit. The error about memory mentions it.
 	LimitName string

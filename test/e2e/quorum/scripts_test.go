@@ -61,7 +61,7 @@ func TestScriptCommandsWaitLikeWrites(t *testing.T) {
 	leader.AwaitField("blocked_clients", "0")
 }
 
-// lua-memory-limit gives the same error each time, so a job that retries would depose one leader after another.
+// A script that catches the error of lua-memory-limit still finishes, so the leader has nothing to take back.
 func TestScriptMayHandleItsOwnMemoryLimit(t *testing.T) {
 	k := harness.Sigrun.With("lua-memory-limit 1mb")
 	leader := harness.StartGroup(t, k, k, k).Leader()

@@ -16,6 +16,7 @@ func TestUnits(t *testing.T) {
 	needCgroups(t)
 	cells := []cell{
 		{"group", unitsInGroup}, {"excess", excessInGroup}, {"replica", unitsOnReplica}, {"alone", transactionAlone},
+		{"script-limit", scriptLimitInGroup},
 	}
 	if testkit.All() {
 		cells = append(cells, cell{"edge", edgeOfGroup})
@@ -139,6 +140,22 @@ func excessInGroup(tr *trial) {
 	} {
 		if l.try(name, requests) {
 			tr.Errorf("the %s has finished, although it cannot fit", name)
+		}
+	}
+	restartAll(tr, group)
+}
+
+// scriptLimitInGroup reaches lua-memory-limit after the first write. All running scripts share it, so none can foresee
+// that.
+func scriptLimitInGroup(tr *trial) {
+	group, l := startLedger(tr, 1)
+	group.Leader().Run("CONFIG SET lua-memory-limit 4mb")
+	for name, requests := range map[string][][]string{
+		"script with values": transfer("kept[i] = ARGV[2] .. i", 8*mb/valueSize),
+		"script that reads":  transfer("server.call('SETRANGE', 'large', 8e6, 'x') server.call('GET', 'large')", 1),
+	} {
+		if l.try(name, requests) {
+			tr.Errorf("the %s has finished, although it exceeds the limit", name)
 		}
 	}
 	restartAll(tr, group)
