@@ -41,6 +41,7 @@ func writeBackup(t *testing.T, p program, dir string) { backUp(t, p, dir) }
 func openBackup(t *testing.T, dir string) { expectRestores(t, dir) }
 
 func writeEncrypted(t *testing.T, p program, dir string) {
+	//lint:ignore SA1019 existing backups have keys of this kind
 	identity, err := age.GenerateX25519Identity()
 	testkit.NoError(t, err)
 	writeFile(t, filepath.Join(dir, "identity"), identity.String()+"\n")

@@ -14,6 +14,7 @@ import (
 
 // newKey returns a private key, and a file that has it.
 func (t *tool) newKey() (key *age.X25519Identity, path string) {
+	//lint:ignore SA1019 existing backups have keys of this kind
 	key, err := age.GenerateX25519Identity()
 	testkit.NoError(t, err)
 	path = filepath.Join(t.TempDir(), "key.txt")

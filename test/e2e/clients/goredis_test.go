@@ -180,11 +180,8 @@ func (g *goRedis) scan(t *testing.T) {
 		count int64
 		want  []string
 	}{{"", 100, keys}, {"string", 500, keys}, {"hash", 10, nil}} {
-		var got []string
 		it := g.c.ScanType(ctx, 0, "scan:*", c.count, c.kind).Iterator()
-		for it.Next(ctx) {
-			got = append(got, it.Val())
-		}
+		got := slices.Collect(it.Vals(ctx))
 		testkit.NoError(t, it.Err())
 		sameKeys(t, "SCAN TYPE "+c.kind, got, c.want)
 	}

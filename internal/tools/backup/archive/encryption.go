@@ -41,6 +41,7 @@ func (s *Store) AddRecipients(files vfs.FS, keyOrPath string) error {
 	if err != nil {
 		return err
 	}
+	//lint:ignore SA1019 users' keys may be X25519 as well as post-quantum
 	recipients, err := age.ParseRecipients(strings.NewReader(text))
 	if err != nil {
 		return fmt.Errorf("expected public keys from age-keygen, which begin with age1: %w", err)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestKeysAsPeopleSaveThem(t *testing.T) {
+	//lint:ignore SA1019 existing backups have keys of this kind
 	key, err := age.GenerateX25519Identity()
 	testkit.NoError(t, err)
 	twice := func(line string) map[string][]byte {

@@ -221,6 +221,7 @@ func TestBasesOfSingleShardsDoNotCountTowardKeep(t *testing.T) {
 }
 
 func TestEncryptedSegmentTellsItsEndWithoutAKey(t *testing.T) {
+	//lint:ignore SA1019 existing backups have keys of this kind
 	key, err := age.GenerateX25519Identity()
 	testkit.NoError(t, err)
 	r := newRecorder(t)
