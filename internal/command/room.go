@@ -1,7 +1,6 @@
 package command
 
 import (
-	"sigrun/internal/base/num"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -80,10 +79,4 @@ func EndReservation(c *Ctx) {
 	if !c.meter.budget.Closed() {
 		c.meter.budget.Close()
 	}
-}
-
-// RemovesCount is the keyspace.Removal of a pop, whose last argument may be a count.
-func RemovesCount(_ value.Object, argv [][]byte) int {
-	count, _ := num.ParseInt(argv[len(argv)-1])
-	return int(max(count, 1))
 }

@@ -264,6 +264,9 @@ type Spec struct {
 	// ReadsValues, unless nil, reports whether this call reads values despite the flag NoValues, as SET with GET does.
 	ReadsValues func(argv [][]byte) bool
 
+	// Parts bounds what a write copies for a snapshot. If a row has none, the table derives it from the flags.
+	Parts PartsFunc
+
 	id     int
 	brief  int // largest argument count for which Brief is true
 	simple simpleKeys

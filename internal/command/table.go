@@ -77,6 +77,9 @@ func (t *Table) adopt(row, parent *Spec, handlers map[string]Handler, used map[s
 	}
 	s.simple = simpleOf(s.Keys)
 	s.brief = briefOf(&s)
+	if s.Parts == nil {
+		s.Parts = partsOf(&s)
+	}
 	return &s
 }
 

@@ -25,13 +25,30 @@ func changesKeys(spec *command.Spec) bool {
 }
 
 func (e *Engine) writeOf(spec *command.Spec, argv [][]byte, keys []keyspace.Key) keyspace.Write {
-	edits := spec.Is(command.EditsString) || spec.RunsScript()
-	return keyspace.Write{Keys: keys, Argv: argv, Edits: edits, Removal: e.Removals[spec.Name]}
+	if spec.RunsScript() { // it may do anything to its keys
+		return keyspace.Write{Keys: keys, Edits: true, Parts: keyspace.AllParts}
+	}
+	return keyspace.Write{
+		Keys: keys, Edits: spec.Is(command.EditsString), Parts: spec.Parts(argv),
+		Removal: e.Removals[spec.Name], Argv: argv,
+	}
+}
+
+// limitsCopies reports whether writes have to count what they copy for a snapshot.
+func (e *Engine) limitsCopies() bool { return e.Keyspace.Snapshotting() && e.Limiter.Limit() != 0 }
+
+// copiesInScript returns how many bytes c, a write that a script calls, is going to copy for a snapshot. The script has
+// waited only for its declared keys and cannot wait again, so these bytes have to fit into the room.
+func (w *worker) copiesInScript(c *command.Ctx) int {
+	if !w.engine.limitsCopies() {
+		return 0
+	}
+	return int(w.tx.SnapshotCopies(w.engine.writeOf(c.Spec, c.Argv, c.Keys)))
 }
 
 // admitCopies returns a wait if the request in the frame would copy too much. It has then unlocked the partitions.
 func (w *worker) admitCopies(c *command.Ctx, s *session.Session) error {
-	if !w.engine.Keyspace.Snapshotting() || w.engine.Limiter.Limit() == 0 || !w.tx.Locks.Held() {
+	if !w.engine.limitsCopies() || !w.tx.Locks.Held() {
 		return nil
 	}
 	runsMulti := s.Is(session.InMulti) && isExec(c.Spec)

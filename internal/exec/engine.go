@@ -45,7 +45,7 @@ type Options struct {
 	Logf       logs.Func       // writes to the server's log; may be nil
 	Panics     *contain.Panics // nil if every panic ends the process
 
-	// Removals has the writes that remove elements of a table without naming them, by the names of their rows.
+	// Removals has the writes whose command.Spec.Parts only the value can tell, by the names of their rows.
 	Removals map[string]keyspace.Removal
 
 	Evictor     Evictor     // needed while the server is in state.MemoryLimit

@@ -168,7 +168,7 @@ func (sc *Script) checkRoom(spec *command.Spec, argv [][]byte) error {
 		return command.ErrOOM
 	}
 	size := argumentBytes(argv)
-	needed := sc.w.effects.copyOf(size)
+	needed := sc.w.effects.copyOf(size) + sc.w.copiesInScript(&sc.frame.ctx)
 	if spec.Any(command.DenyOOM | command.MayAddData) {
 		needed += size
 	}

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -128,7 +129,7 @@ func (s *Server) buildEngine() {
 		Limiter:     s.limiter,
 		Panics:      s.panics,
 		Evictor:     s.evictor,
-		Removals:    removals(),
+		Removals:    zsetcmd.Removals(),
 		Persistence: s.core,
 		Scripts:     s.scripts,
 		Hooks: exec.Hooks{

@@ -33,7 +33,6 @@ import (
 	"sigrun/internal/quorum/quorumcmd"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/replcmd"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/telemetry/hotkeys"
 )
 
@@ -94,13 +93,6 @@ func (s *Server) handlers() map[string]command.Handler {
 	wrapFanout(s.core, all)
 	s.addGroupHandlers(all)
 	all["publish"] = replcmd.WrapPublish(s, all["publish"])
-	return all
-}
-
-// removals returns exec.Options.Removals.
-func removals() map[string]keyspace.Removal {
-	all := zsetcmd.Removals()
-	all["spop"] = command.RemovesCount
 	return all
 }
 

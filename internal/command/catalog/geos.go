@@ -6,7 +6,7 @@ import "sigrun/internal/command/getkeys"
 var geoRows = rows{
 	{
 		Name: "geoadd", Arity: -5, Since: "3.2.0",
-		Flags: write | denyOOM, Categories: catGeo,
+		Flags: write | denyOOM, Categories: catGeo, Parts: namedParts,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Adds locations to a geo set by longitude and latitude.",
 		Complexity: "O(log(N)) per location for N locations in the key",

@@ -4,7 +4,7 @@ package catalog
 var listRows = rows{
 	{
 		Name: "blmove", Arity: 6, Since: "6.2.0",
-		Flags: write | denyOOM | blocking, Categories: catList,
+		Flags: write | denyOOM | blocking, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves an element from one end of a list to one end of another, blocking if there is none.",
 		Complexity: "O(1)",
@@ -12,7 +12,7 @@ var listRows = rows{
 	},
 	{
 		Name: "blmpop", Arity: -5, Since: "7.0.0",
-		Flags: write | blocking | movableKeys, Categories: catList,
+		Flags: write | blocking | movableKeys, Categories: catList, Parts: onePart,
 		Keys:       keys(counted(2, rw|access|remove)),
 		Summary:    "Pops elements from the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N+M) for N keys and M elements returned",
@@ -20,7 +20,7 @@ var listRows = rows{
 	},
 	{
 		Name: "blpop", Arity: -3, Since: "2.0.0",
-		Flags: write | blocking | constantTime, Categories: catList,
+		Flags: write | blocking | constantTime, Categories: catList, Parts: onePart,
 		Keys:       keys(span(1, -2, rw|access|remove)),
 		Summary:    "Pops the head of the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N) for N keys",
@@ -29,7 +29,7 @@ var listRows = rows{
 	},
 	{
 		Name: "brpop", Arity: -3, Since: "2.0.0",
-		Flags: write | blocking | constantTime, Categories: catList,
+		Flags: write | blocking | constantTime, Categories: catList, Parts: onePart,
 		Keys:       keys(span(1, -2, rw|access|remove)),
 		Summary:    "Pops the tail of the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N) for N keys",
@@ -38,7 +38,7 @@ var listRows = rows{
 	},
 	{
 		Name: "brpoplpush", Arity: 4, Since: "2.2.0",
-		Flags: write | denyOOM | blocking, Categories: catList,
+		Flags: write | denyOOM | blocking, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves the tail of a list to the head of another, blocking if there is none.",
 		Complexity: "O(1)",
@@ -55,7 +55,7 @@ var listRows = rows{
 	},
 	{
 		Name: "linsert", Arity: 5, Since: "2.2.0",
-		Flags: write | denyOOM, Categories: catList,
+		Flags: write | denyOOM, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Inserts an element before or after a pivot element.",
 		Complexity: "O(N) for N elements before the pivot",
@@ -71,7 +71,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lmove", Arity: 5, Since: "6.2.0",
-		Flags: write | denyOOM | constantTime, Categories: catList,
+		Flags: write | denyOOM | constantTime, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves an element from one end of a list to one end of another.",
 		Complexity: "O(1)",
@@ -79,7 +79,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lmpop", Arity: -4, Since: "7.0.0",
-		Flags: write | movableKeys, Categories: catList,
+		Flags: write | movableKeys, Categories: catList, Parts: onePart,
 		Keys:       keys(counted(1, rw|access|remove)),
 		Summary:    "Pops elements from the first non-empty list.",
 		Complexity: "O(N+M) for N keys and M elements returned",
@@ -87,7 +87,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lpop", Arity: -2, Since: "1.0.0",
-		Flags: write | fast, Categories: catList,
+		Flags: write | fast, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Pops elements from the head of a list.",
 		Complexity: "O(N) for N elements returned",
@@ -104,7 +104,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lpush", Arity: -3, Since: "1.0.0",
-		Flags: write | denyOOM | fast, Categories: catList,
+		Flags: write | denyOOM | fast, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Pushes elements onto the head of a list, creating the list if needed.",
 		Complexity: "O(N) for N elements",
@@ -113,7 +113,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lpushx", Arity: -3, Since: "2.2.0",
-		Flags: write | denyOOM | fast, Categories: catList,
+		Flags: write | denyOOM | fast, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Pushes elements onto the head of an existing list.",
 		Complexity: "O(N) for N elements",
@@ -130,7 +130,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lrem", Arity: 4, Since: "1.0.0",
-		Flags: write, Categories: catList,
+		Flags: write, Categories: catList, Parts: partsOfLRem,
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes elements that equal a given one.",
 		Complexity: "O(N+M) for N elements in the list and M removed",
@@ -138,7 +138,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lset", Arity: 4, Since: "1.0.0",
-		Flags: write | denyOOM, Categories: catList,
+		Flags: write | denyOOM, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Replaces the element at an index.",
 		Complexity: "O(N) for N elements from the nearer end to the index",
@@ -146,7 +146,7 @@ var listRows = rows{
 	},
 	{
 		Name: "ltrim", Arity: 4, Since: "1.0.0",
-		Flags: write, Categories: catList,
+		Flags: write, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes all but the elements between two indexes.",
 		Complexity: "O(N) for N elements removed",
@@ -154,7 +154,7 @@ var listRows = rows{
 	},
 	{
 		Name: "rpop", Arity: -2, Since: "1.0.0",
-		Flags: write | fast, Categories: catList,
+		Flags: write | fast, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Pops elements from the tail of a list.",
 		Complexity: "O(N) for N elements returned",
@@ -163,7 +163,7 @@ var listRows = rows{
 	},
 	{
 		Name: "rpoplpush", Arity: 3, Since: "1.2.0",
-		Flags: write | denyOOM | constantTime, Categories: catList,
+		Flags: write | denyOOM | constantTime, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves the tail of a list to the head of another.",
 		Complexity: "O(1)",
@@ -171,7 +171,7 @@ var listRows = rows{
 	},
 	{
 		Name: "rpush", Arity: -3, Since: "1.0.0",
-		Flags: write | denyOOM | fast, Categories: catList,
+		Flags: write | denyOOM | fast, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Pushes elements onto the tail of a list, creating the list if needed.",
 		Complexity: "O(N) for N elements",
@@ -180,7 +180,7 @@ var listRows = rows{
 	},
 	{
 		Name: "rpushx", Arity: -3, Since: "2.2.0",
-		Flags: write | denyOOM | fast, Categories: catList,
+		Flags: write | denyOOM | fast, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Pushes elements onto the tail of an existing list.",
 		Complexity: "O(N) for N elements",

@@ -44,7 +44,7 @@ const (
 var newerListRows = rows{
 	{
 		Name: "blmovem", Arity: -6, Since: "8.10.0",
-		Flags: write | denyOOM | blocking, Categories: catList,
+		Flags: write | denyOOM | blocking, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves several elements from one list to another, blocking until there are enough.",
 		Complexity: "O(N) for N elements moved",
@@ -52,7 +52,7 @@ var newerListRows = rows{
 	},
 	{
 		Name: "lmovem", Arity: -5, Since: "8.10.0",
-		Flags: write | denyOOM, Categories: catList,
+		Flags: write | denyOOM, Categories: catList, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves several elements from one end of a list to one end of another.",
 		Complexity: "O(N) for N elements moved",
@@ -82,7 +82,7 @@ var newerSetRows = rows{
 var newerSortedSetRows = rows{
 	{
 		Name: "bzmove", Arity: -5, Since: "8.12.0",
-		Flags: write | denyOOM | blocking, Categories: catSortedSet,
+		Flags: write | denyOOM | blocking, Categories: catSortedSet, Parts: countedParts,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|update)),
 		Summary:    "Moves the lowest or highest members to another sorted set, blocking if there are none.",
 		Complexity: "O(K*log(N)) for K members moved and N in the larger set",
@@ -99,7 +99,7 @@ var newerSortedSetRows = rows{
 	},
 	{
 		Name: "zmovemember", Arity: -6, Since: "8.12.0",
-		Flags: write | denyOOM, Categories: catSortedSet,
+		Flags: write | denyOOM, Categories: catSortedSet, Parts: namedParts,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|update)),
 		Summary:    "Moves the named members to another sorted set.",
 		Complexity: "O(K*log(N)) for K members named and N in the larger set",

@@ -4,7 +4,7 @@ package catalog
 var pathHashRows = rows{
 	{
 		Name: "phdel", Arity: -3, Since: "9.2.0",
-		Flags: write, Categories: catPathHash,
+		Flags: write, Categories: catPathHash, Parts: onePart,
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Deletes some or all fields of one path of a path hash.",
 		Complexity: "O(L + N) for a path of L bytes and N deleted fields",
@@ -95,7 +95,7 @@ var pathHashRows = rows{
 	},
 	{
 		Name: "phset", Arity: -7, Since: "9.2.0",
-		Flags: write | denyOOM | fast, Categories: catPathHash,
+		Flags: write | denyOOM | fast, Categories: catPathHash, Parts: onePart,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets fields of one path of a path hash.",
 		Complexity: "O(L + N) for a path of L bytes and N fields",

@@ -96,7 +96,7 @@ var setRows = rows{
 	},
 	{
 		Name: "spop", Arity: -2, Since: "1.0.0",
-		Flags: write | fast, Categories: catSet,
+		Flags: write | fast, Categories: catSet, Parts: countedParts,
 		Keys:       keys(at(1, rw|access|remove)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Pops random members from a set.",

@@ -14,7 +14,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xadd", Arity: -5, Since: "5.0.0",
-		Flags: write | denyOOM | fast, Categories: catStream,
+		Flags: write | denyOOM | fast, Categories: catStream, Parts: partsOfTrim,
 		Keys:       keys(noted(at(1, rw|update), "UPDATE instead of INSERT because of the optional trimming feature")),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Appends an entry to a stream, and optionally trims it.",
@@ -27,7 +27,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xautoclaim", Arity: -6, Since: "6.2.0",
-		Flags: write | fast | mayAddData, Categories: catStream,
+		Flags: write | fast | mayAddData, Categories: catStream, Parts: countedParts,
 		Keys:       keys(at(1, rw|remove)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Transfers idle pending entries to another consumer, a few with each call.",
@@ -37,7 +37,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xclaim", Arity: -6, Since: "5.0.0",
-		Flags: write | fast | mayAddData, Categories: catStream,
+		Flags: write | fast | mayAddData, Categories: catStream, Parts: namedParts,
 		Keys:       keys(at(1, rw|update)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Transfers the given pending entries to another consumer.",
@@ -60,7 +60,7 @@ var streamRows = rows{
 		Sub: rows{
 			{
 				Name: "xgroup|create", Arity: -5, Since: "5.0.0",
-				Flags: write | denyOOM, Categories: catStream,
+				Flags: write | denyOOM, Categories: catStream, Parts: onePart,
 				Keys:       keys(at(2, rw|insert)),
 				Summary:    "Adds a consumer group to a stream.",
 				Complexity: "O(1)",
@@ -70,7 +70,7 @@ var streamRows = rows{
 			},
 			{
 				Name: "xgroup|createconsumer", Arity: 5, Since: "6.2.0",
-				Flags: write | denyOOM, Categories: catStream,
+				Flags: write | denyOOM, Categories: catStream, Parts: onePart,
 				Keys:       keys(at(2, rw|insert)),
 				Summary:    "Adds a consumer to a group.",
 				Complexity: "O(1)",
@@ -86,7 +86,7 @@ var streamRows = rows{
 			},
 			{
 				Name: "xgroup|destroy", Arity: 4, Since: "5.0.0",
-				Flags: write, Categories: catStream,
+				Flags: write, Categories: catStream, Parts: onePart,
 				Keys:       keys(at(2, rw|remove)),
 				Summary:    "Removes a consumer group.",
 				Complexity: "O(N) for N pending entries in the group",
@@ -100,7 +100,7 @@ var streamRows = rows{
 			},
 			{
 				Name: "xgroup|setid", Arity: -5, Since: "5.0.0",
-				Flags: write, Categories: catStream,
+				Flags: write, Categories: catStream, Parts: onePart,
 				Keys:       keys(at(2, rw|update)),
 				Summary:    "Sets the entry after which a group continues reading.",
 				Complexity: "O(1)",
@@ -194,7 +194,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Since: "5.0.0",
-		Flags: write | blocking | movableKeys | mayAddData, Categories: catStream,
+		Flags: write | blocking | movableKeys | mayAddData, Categories: catStream, Parts: countedParts,
 		Keys:       keys(halfAfterKeyword("STREAMS", 4, ro|access)),
 		GetKeys:    getkeys.ReadGroup,
 		Summary:    "Delivers new or pending entries from several streams to a consumer, optionally blocking.",
@@ -224,7 +224,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xtrim", Arity: -4, Since: "5.0.0",
-		Flags: write, Categories: catStream,
+		Flags: write, Categories: catStream, Parts: partsOfTrim,
 		Keys:       keys(at(1, rw|remove)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Removes the oldest entries of a stream.",

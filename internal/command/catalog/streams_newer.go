@@ -20,7 +20,7 @@ var newerStreamRows = rows{
 	},
 	{
 		Name: "xcfgset", Arity: -2, Since: "8.6.0",
-		Flags: write | fast, Categories: catStream,
+		Flags: write | fast, Categories: catStream, Parts: allParts,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how long and how many messages a stream remembers of each idempotent producer.",
 		Complexity: "O(N) for N messages that the stream forgets",
@@ -44,7 +44,7 @@ var newerStreamRows = rows{
 	},
 	{
 		Name: "xnack", Arity: -7, Since: "8.8.0",
-		Flags: write | fast | mayAddData, Categories: catStream,
+		Flags: write | fast | mayAddData, Categories: catStream, Parts: namedParts,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Gives pending entries back to their group, so that any consumer can claim them at once.",
 		Complexity: "O(log(N)) per entry for N pending entries in the group",

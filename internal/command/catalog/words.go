@@ -82,6 +82,14 @@ const (
 	variable   = command.KeyVariable
 )
 
+// How much of a large value a write may change.
+var (
+	onePart      = command.OnePart
+	namedParts   = command.NamedParts
+	countedParts = command.CountedParts
+	allParts     = command.AllParts
+)
+
 // history lists what changed after a command's first version: version, change.
 type history = [][2]string
 

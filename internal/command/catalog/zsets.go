@@ -4,7 +4,7 @@ package catalog
 var sortedSetRows = rows{
 	{
 		Name: "bzmpop", Arity: -5, Since: "7.0.0",
-		Flags: write | blocking | movableKeys, Categories: catSortedSet,
+		Flags: write | blocking | movableKeys, Categories: catSortedSet, Parts: countedParts,
 		Keys:       keys(counted(2, rw|access|remove)),
 		Summary:    "Pops the lowest or highest members of the first non-empty sorted set, blocking if all are empty.",
 		Complexity: "O(K+M*log(N)) for K keys, N members in the set and M returned",
@@ -118,7 +118,7 @@ var sortedSetRows = rows{
 	},
 	{
 		Name: "zmpop", Arity: -4, Since: "7.0.0",
-		Flags: write | movableKeys, Categories: catSortedSet,
+		Flags: write | movableKeys, Categories: catSortedSet, Parts: countedParts,
 		Keys:       keys(counted(1, rw|access|remove)),
 		Summary:    "Pops the lowest or highest members of the first non-empty sorted set.",
 		Complexity: "O(K+M*log(N)) for K keys, N members in the set and M returned",
@@ -134,7 +134,7 @@ var sortedSetRows = rows{
 	},
 	{
 		Name: "zpopmax", Arity: -2, Since: "5.0.0",
-		Flags: write | fast, Categories: catSortedSet,
+		Flags: write | fast, Categories: catSortedSet, Parts: countedParts,
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Pops the highest members of a sorted set.",
 		Complexity: "O(M*log(N)) for N members in the key and M returned",
@@ -142,7 +142,7 @@ var sortedSetRows = rows{
 	},
 	{
 		Name: "zpopmin", Arity: -2, Since: "5.0.0",
-		Flags: write | fast, Categories: catSortedSet,
+		Flags: write | fast, Categories: catSortedSet, Parts: countedParts,
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Pops the lowest members of a sorted set.",
 		Complexity: "O(M*log(N)) for N members in the key and M returned",

@@ -18,6 +18,7 @@ func init() {
 		AppendCommands: appendCommands,
 		Digest:         digest,
 		Freeze:         freeze,
+		PartSize:       func(o value.Object) int { return Of(o).Size() / max(Of(o).Count(nil), 1) },
 	}
 	value.ManageStructure(class, at)
 	value.RegisterWrapped(class, value.KindPathHash, rdb.PathHash, load)

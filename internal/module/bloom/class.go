@@ -40,6 +40,7 @@ func init() {
 		Digest:       digest,
 		StableDigest: stableDigest,
 		Freeze:       freeze,
+		PartSize:     func(o value.Object) int { return Of(o).CopiedPerItem() },
 	}, value.KindSketch, sketch.At)
 	for _, f := range formats {
 		value.RegisterModuleLoader(f.name, f.version, f.load)

@@ -20,6 +20,7 @@ func init() {
 		AppendRDB: appendRDB,
 		Digest:    digest,
 		Freeze:    freeze,
+		PartSize:  partSize,
 	}, value.KindVectorSet, setAt)
 	value.RegisterModuleLoader(typeName, encodingVersion, load)
 }

@@ -1,6 +1,9 @@
 package keyspace
 
 import (
+	"cmp"
+	"math"
+
 	"sigrun/internal/base/event"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/memory"
@@ -31,21 +34,42 @@ type countedKey struct {
 
 // Write describes a command to Copies.Add.
 type Write struct {
-	Keys    []Key // their partitions are locked
+	Keys  []Key // their partitions are locked
+	Edits bool  // it may change a string in place
+	// Parts is how many parts of each large value it may change, up to AllParts. A part is an element of a table, or a
+	// node or the like of an ordered value. With 0, all of them count.
+	Parts int
+
+	Removal Removal // replaces Parts for a table, unless it is nil
 	Argv    [][]byte
-	Edits   bool    // it may change a string in place
-	Removal Removal // nil if it names each element that it changes
 }
+
+// AllParts is more parts than a value has.
+const AllParts = math.MaxInt32
 
 // Removal returns how many elements a command line removes from o, a value with a table, if it has the right type.
 type Removal func(o value.Object, argv [][]byte) int
 
-// elements returns about how many elements of o the write changes.
-func (w *Write) elements(o value.Object) int {
-	if w.Removal != nil {
-		return min(max(w.Removal(o, w.Argv), 0), o.Table().Len())
+// copied returns about how many bytes w copies of o, which takes size bytes.
+func (w *Write) copied(o value.Object, size int64) int64 {
+	class, parts := o.Class(), cmp.Or(w.Parts, AllParts)
+	part := size
+	switch {
+	case size < pinFrom:
+	case class.PartSize != nil:
+		part = int64(class.PartSize(o))
+	case class.Freeze != nil:
+		part = size / int64(max(class.Effort(o), 1))
+	case o.Table() != nil:
+		part = size / int64(max(o.Table().Len(), 1))
+		if w.Removal != nil {
+			parts = max(w.Removal(o, w.Argv), 0)
+		}
 	}
-	return len(w.Argv) / len(w.Keys)
+	if int64(parts) >= size/max(part, 1) {
+		return size
+	}
+	return part * int64(parts)
 }
 
 // TooMuch reports whether the writes have to wait for Keyspace.SnapshotProgress.
@@ -84,24 +108,24 @@ func (c *Copies) Add(t *Txn, w Write) {
 
 // cost returns how much more of o w may copy.
 func (c *Copies) cost(k countedKey, o value.Object, w *Write) int64 {
-	class := o.Class()
-	size := int64(o.Rec.Size() + class.Outside(o))
-	cost := size
-	switch {
-	case size < memory.FreeDataBytes:
+	size := int64(o.Rec.Size() + o.Class().Outside(o))
+	if size < memory.FreeDataBytes {
 		return size
-	case size < pinFrom:
-	case class.Freeze != nil:
-		cost = min(size/int64(max(class.Effort(o), 1)), pinFrom)
-	case o.Table() != nil:
-		cost = size / int64(max(o.Table().Len(), 1)) * int64(w.elements(o))
 	}
 	if c.counted == nil {
 		c.counted = map[countedKey]int64{}
 	}
-	cost = min(cost, size-c.counted[k])
+	cost := min(w.copied(o, size), size-c.counted[k])
 	c.counted[k] += cost
 	return cost
+}
+
+// SnapshotCopies returns about how many bytes w is going to copy for a snapshot. It is for a write that cannot wait,
+// and so hands nothing to the walker.
+func (t *Txn) SnapshotCopies(w Write) int64 {
+	c := Copies{Allowed: math.MaxInt64}
+	c.Add(t, w)
+	return c.ForSnapshot
 }
 
 // isLongText reports whether o is a string that a snapshot pins.

@@ -15,6 +15,7 @@ func TestCopies(t *testing.T) {
 	needCgroups(t)
 	cells := []cell{
 		{"reader", readerOnPrimary}, {"reader-of-replica", readerOnReplica}, {"backlog", pinnedByBacklog},
+		{"undeclared", undeclaredKeys},
 	}
 	for name, c := range changes() {
 		cells = append(cells, cell{name, c.duringSave}, cell{name + "-on-replica", c.duringSaveOfReplica})
@@ -47,6 +48,9 @@ func changes() map[string]change {
 	edit := func(n int) []string { return []string{"SETRANGE", keyOf(n), "9", "x"} }
 	names := slices.Concat(times(pages, func(n int) []string { return []string{keyOf(n)} })...)
 	const script = "for _, key in ipairs(KEYS) do server.call('SETRANGE', key, 9, 'x') end"
+	rank := func(n int) []string { return []string{"ZADD", "board", fmt.Sprint(n), text(pages)} }
+	const trim = "return server.call('ZREMRANGEBYRANK', KEYS[1], 0, -2)"
+	ids := slices.Concat(times(2*nodes, func(n int) []string { return []string{fmt.Sprint(n+1, "-1")} })...)
 	return map[string]change{
 		"transaction": {pages, set(pages), transaction(times(pages, edit)...)},
 		"script":      {pages, set(pages), [][]string{append([]string{"EVAL", script, fmt.Sprint(pages)}, names...)}},
@@ -57,15 +61,32 @@ func changes() map[string]change {
 			nodes, func(int) []string { return []string{"RPUSH", "list", text(nodes)} },
 			transaction(times(nodes, func(n int) []string { return []string{"LSET", "list", fmt.Sprint(n), "x"} })...),
 		},
-		"range": {
-			pages * 7 / 8, func(n int) []string { return []string{"ZADD", "board", fmt.Sprint(n), text(pages)} },
-			[][]string{{"ZREMRANGEBYRANK", "board", "0", "-2"}},
+		"range":           {pages * 7 / 8, rank, [][]string{{"ZREMRANGEBYRANK", "board", "0", "-2"}}},
+		"range-in-script": {pages * 7 / 8, rank, [][]string{{"EVAL", trim, "1", "board"}}},
+		"search": {
+			2 * nodes, func(int) []string { return []string{"RPUSH", "list", text(2 * nodes), "x"} },
+			[][]string{{"LREM", "list", "0", "x"}},
+		},
+		"filter": {1, filter, [][]string{slices.Concat([]string{"BF.MADD", "filter"}, ids)}},
+		"stream": {
+			4 * nodes,
+			func(n int) []string {
+				return []string{"XADD", "stream", fmt.Sprint(n/2+1, "-", n%2+1), "f", text(4 * nodes)}
+			},
+			[][]string{slices.Concat([]string{"XDEL", "stream"}, ids)},
 		},
 		"hash": {
 			pages, func(n int) []string { return []string{"HSET", "hash", keyOf(n), text(pages)} },
 			[][]string{append([]string{"HEXPIREAT", "hash", "4000000000", "FIELDS", fmt.Sprint(pages)}, names...)},
 		},
 	}
+}
+
+// filter creates a Bloom filter of about changedBytes, and writes to each of its pages.
+func filter(int) []string {
+	const script = `server.call('BF.RESERVE', KEYS[1], 0.01, ARGV[1])
+		for item = 1, 20000 do server.call('BF.ADD', KEYS[1], item) end`
+	return []string{"EVAL", script, "1", "filter", fmt.Sprint(changedBytes * 7 / 9)}
 }
 
 var bitmap = change{
@@ -106,6 +127,22 @@ func (c change) duringSave(tr *trial) {
 	c.fill(s)
 	v := s.beginSlowSave()
 	c.send(s)
+	v.expectSuccess()
+}
+
+// undeclaredKeys edits values that no wait could foresee. The script is refused unless the snapshot is ahead of it.
+func undeclaredKeys(tr *trial) {
+	const count, size = 1500, 50_000
+	s := tr.start()
+	s.Run("CONFIG SET maxmemory 88mb")
+	set := func(n int) []string { return []string{"SET", fmt.Sprint("k", n), noise(size)} }
+	change{parts: count, create: set}.fill(s)
+	v := s.beginSlowSave()
+	const script = "for n = 0, ARGV[1] - 1 do server.call('SETRANGE', 'k' .. n, 9, 'x') end"
+	reply := s.ordinary.Do("EVAL", script, "0", fmt.Sprint(count))
+	if reply.IsError() && reply.Cause() != "OOM" {
+		tr.Errorf("got %s, want OOM or no error", reply)
+	}
 	v.expectSuccess()
 }
 

@@ -7,13 +7,9 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Removals returns the commands that remove members without naming them, by the names of their rows.
+// Removals returns the commands that remove a range of members, by the names of their rows.
 func Removals() map[string]keyspace.Removal {
 	return map[string]keyspace.Removal{
-		"bzmpop":           command.RemovesCount,
-		"zmpop":            command.RemovesCount,
-		"zpopmax":          command.RemovesCount,
-		"zpopmin":          command.RemovesCount,
 		"zremrangebylex":   removesSpan(byMember),
 		"zremrangebyrank":  removesSpan(byRank),
 		"zremrangebyscore": removesSpan(byScore),

@@ -39,7 +39,7 @@ func inCategory(category command.Category, rows []*command.Spec) []*command.Spec
 
 var bloomRows = inCategory(command.CatBloom, []*command.Spec{
 	{
-		Name: "bf.add", Since: "1.0.0", Flags: adds,
+		Name: "bf.add", Since: "1.0.0", Flags: adds, Parts: command.OnePart,
 		Summary:    "Adds an item to a Bloom filter, and creates the filter if needed.",
 		Complexity: "O(k)",
 		Syntax:     "key:key item",
@@ -70,7 +70,7 @@ var bloomRows = inCategory(command.CatBloom, []*command.Spec{
 			"ERROR | TIGHTENING | MAXSCALEDCAPACITY | DEBUG]",
 	},
 	{
-		Name: "bf.insert", Since: "1.0.0", Flags: adds,
+		Name: "bf.insert", Since: "1.0.0", Flags: adds, Parts: command.NamedParts,
 		Summary:    "Adds items to a Bloom filter, with options for a new filter.",
 		Complexity: "O(k * n)",
 		Syntax: "key:key [CAPACITY capacity:int] [ERROR rate:double] [EXPANSION factor:int] [NOCREATE] [NONSCALING] " +
@@ -89,7 +89,7 @@ var bloomRows = inCategory(command.CatBloom, []*command.Spec{
 		Syntax:     "key:key iterator:int data",
 	},
 	{
-		Name: "bf.madd", Since: "1.0.0", Flags: adds,
+		Name: "bf.madd", Since: "1.0.0", Flags: adds, Parts: command.NamedParts,
 		Summary:    "Adds items to a Bloom filter, and creates the filter if needed.",
 		Complexity: "O(k * n)",
 		Syntax:     "key:key item ...",
@@ -116,13 +116,13 @@ var bloomRows = inCategory(command.CatBloom, []*command.Spec{
 
 var cuckooRows = inCategory(command.CatCuckoo, []*command.Spec{
 	{
-		Name: "cf.add", Since: "1.0.0", Flags: adds,
+		Name: "cf.add", Since: "1.0.0", Flags: adds, Parts: command.OnePart,
 		Summary:    "Adds an item to a cuckoo filter, and creates the filter if needed.",
 		Complexity: "O(k + i)",
 		Syntax:     "key:key item",
 	},
 	{
-		Name: "cf.addnx", Since: "1.0.0", Flags: adds,
+		Name: "cf.addnx", Since: "1.0.0", Flags: adds, Parts: command.OnePart,
 		Summary:    "Adds an item unless a cuckoo filter seems to have it.",
 		Complexity: "O(k + i)",
 		Syntax:     "key:key item",
@@ -146,7 +146,7 @@ var cuckooRows = inCategory(command.CatCuckoo, []*command.Spec{
 		Syntax:     "key:key",
 	},
 	{
-		Name: "cf.del", Since: "1.0.0", Flags: command.Write | command.Fast,
+		Name: "cf.del", Since: "1.0.0", Flags: command.Write | command.Fast, Parts: command.AllParts,
 		Summary:    "Removes an item from a cuckoo filter once.",
 		Complexity: "O(k)",
 		Syntax:     "key:key item",
@@ -164,13 +164,13 @@ var cuckooRows = inCategory(command.CatCuckoo, []*command.Spec{
 		Syntax:     "key:key",
 	},
 	{
-		Name: "cf.insert", Since: "1.0.0", Flags: adds,
+		Name: "cf.insert", Since: "1.0.0", Flags: adds, Parts: command.NamedParts,
 		Summary:    "Adds items to a cuckoo filter.",
 		Complexity: "O(n * (k + i))",
 		Syntax:     "key:key [CAPACITY capacity:int] [NOCREATE] ITEMS item ...",
 	},
 	{
-		Name: "cf.insertnx", Since: "1.0.0", Flags: adds,
+		Name: "cf.insertnx", Since: "1.0.0", Flags: adds, Parts: command.NamedParts,
 		Summary:    "Adds the items that a cuckoo filter does not seem to have.",
 		Complexity: "O(n * (k + i))",
 		Syntax:     "key:key [CAPACITY capacity:int] [NOCREATE] ITEMS item ...",
@@ -227,7 +227,7 @@ var countMinRows = inCategory(command.CatCMS, []*command.Spec{
 		Syntax:     "key:key item ...",
 	},
 	{
-		Name: "cms.incrby", Since: "2.0.0", Flags: adds, Keys: revealingKey,
+		Name: "cms.incrby", Since: "2.0.0", Flags: adds, Keys: revealingKey, Parts: command.NamedParts,
 		Summary:    "Raises the counts of items.",
 		Complexity: "O(n)",
 		Syntax:     "key:key (item increment:int) ...",
@@ -272,13 +272,13 @@ var topKRows = inCategory(command.CatTopK, []*command.Spec{
 		Syntax:     "key:key topk:int [width:int depth:int decay:double]",
 	},
 	{
-		Name: "topk.add", Since: "2.0.0", Flags: adds, Keys: revealingKey,
+		Name: "topk.add", Since: "2.0.0", Flags: adds, Keys: revealingKey, Parts: command.NamedParts,
 		Summary:    "Counts items, and returns those that leave the top k.",
 		Complexity: "O(n * k)",
 		Syntax:     "key:key item ...",
 	},
 	{
-		Name: "topk.incrby", Since: "2.0.0", Flags: adds, Keys: revealingKey,
+		Name: "topk.incrby", Since: "2.0.0", Flags: adds, Keys: revealingKey, Parts: command.NamedParts,
 		Summary:    "Raises the counts of items, and returns those that leave the top k.",
 		Complexity: "O(n * k * incr)",
 		Syntax:     "key:key (item increment:int) ...",

@@ -28,6 +28,25 @@ func (s Sketch) Freeze() *Snapshot {
 	return p
 }
 
+// CopiedPerItem returns the most bytes that adding an item copies for a snapshot: a page for each cell that it changes,
+// and what lies outside the arrays.
+func (s Sketch) CopiedPerItem() int {
+	var cells uint64
+	switch s.Type() {
+	case TypeBloom, TypeValkeyBloom:
+		for _, l := range (Bloom{s}).Layers() {
+			cells = max(cells, uint64(l.Hashes))
+		}
+	case TypeCuckoo:
+		cells = Cuckoo{s}.State().MaxIterations + 1
+	case TypeCountMin:
+		cells = CountMin{s}.State().Depth
+	case TypeTopK:
+		cells = TopK{s}.State().Depth
+	}
+	return int(cells)*pageSize + s.Size() - s.ArrayBytes()
+}
+
 // beforeChange must precede each change of n bytes of an array.
 func (s Sketch) beforeChange(array, offset, n int) {
 	if s.header().frozen {

@@ -1,6 +1,10 @@
 package jsoncmd
 
-import "sigrun/internal/command"
+import (
+	"bytes"
+
+	"sigrun/internal/command"
+)
 
 // The flags of the commands that work on one document.
 const (
@@ -21,9 +25,20 @@ const (
 	transferCost = "O(M + log N) per match for values of size M in a document of size N"
 )
 
+// partsOfPath is the command.PartsFunc of a write that changes what its path matches. With one match, that copies the
+// nodes on the way to it.
+func partsOfPath(argv [][]byte) int {
+	const partsPerStep = 16 // a part is a fraction of a node, and each container is a tree of a few levels
+	path := argv[2]
+	if bytes.ContainsAny(path, "*?:,") || bytes.Contains(path, []byte("..")) {
+		return command.AllParts(argv)
+	}
+	return partsPerStep * (1 + bytes.Count(path, []byte(".")) + bytes.Count(path, []byte("[")))
+}
+
 var rows = []*command.Spec{
 	{
-		Name: "json.arrappend", Since: "1.0.0", Flags: grows,
+		Name: "json.arrappend", Since: "1.0.0", Flags: grows, Parts: partsOfPath,
 		Categories: command.CatJSON,
 		Keys:       command.KeyAt(1, updated),
 		Summary:    "Appends values to arrays.",
@@ -171,7 +186,7 @@ var rows = []*command.Spec{
 		Syntax:     "triplet:(key:key path value) ...",
 	},
 	{
-		Name: "json.numincrby", Since: "1.0.0", Flags: writes,
+		Name: "json.numincrby", Since: "1.0.0", Flags: writes, Parts: partsOfPath,
 		Categories: command.CatJSON,
 		Keys:       command.KeyAt(1, updated),
 		Summary:    "Adds to numbers.",
@@ -179,7 +194,7 @@ var rows = []*command.Spec{
 		Syntax:     "key:key path value:double",
 	},
 	{
-		Name: "json.nummultby", Since: "1.0.0", Flags: writes,
+		Name: "json.nummultby", Since: "1.0.0", Flags: writes, Parts: partsOfPath,
 		Categories: command.CatJSON,
 		Keys:       command.KeyAt(1, updated),
 		Summary:    "Multiplies numbers.",
@@ -219,7 +234,7 @@ var rows = []*command.Spec{
 		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.set", Since: "1.0.0", Flags: grows,
+		Name: "json.set", Since: "1.0.0", Flags: grows, Parts: partsOfPath,
 		Categories: command.CatJSON,
 		Keys:       command.KeyAt(1, updated),
 		Summary:    "Creates a document, or sets values in it.",
@@ -244,7 +259,7 @@ var rows = []*command.Spec{
 		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.toggle", Since: "2.0.0", Flags: writes,
+		Name: "json.toggle", Since: "2.0.0", Flags: writes, Parts: partsOfPath,
 		Categories: command.CatJSON,
 		Keys:       command.KeyAt(1, updated),
 		Summary:    "Negates booleans.",

@@ -329,12 +329,14 @@ var replicationRows = []*command.Spec{
 var suggestionRows = command.OnFirstKey(
 	&command.Spec{
 		Name: "ft.sugadd", Since: "1.0.0", Flags: command.Write | command.DenyOOM, Categories: command.CatSearch,
+		Parts:      command.NamedParts,
 		Summary:    "Adds a string to a completion dictionary.",
 		Complexity: logarithmic,
 		Syntax:     "key:key string score:double [INCR] [PAYLOAD bytes]",
 	},
 	&command.Spec{
 		Name: "ft.sugdel", Since: "1.0.0", Flags: command.Write, Categories: command.CatSearch,
+		Parts:      command.NamedParts,
 		Summary:    "Removes a string from a completion dictionary.",
 		Complexity: logarithmic,
 		Syntax:     "key:key string",

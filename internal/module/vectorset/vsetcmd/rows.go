@@ -17,7 +17,7 @@ const (
 
 var rows = command.OnFirstKey([]*command.Spec{
 	{
-		Name: "vadd", Since: "8.0.0", Flags: grows,
+		Name: "vadd", Since: "8.0.0", Flags: grows, Parts: command.OnePart,
 		Summary:    "Adds an element to a vector set, or replaces its vector.",
 		Complexity: logarithmic,
 		Syntax: "key:key [REDUCE dim:int] (" + vectorSyntax + ") element " +
@@ -31,7 +31,7 @@ var rows = command.OnFirstKey([]*command.Spec{
 			"[EPSILON distance:double] [EF effort:int] [FILTER expression] [FILTER-EF effort:int] [TRUTH] [NOTHREAD]",
 	},
 	{
-		Name: "vrem", Since: "8.0.0", Flags: command.Write,
+		Name: "vrem", Since: "8.0.0", Flags: command.Write, Parts: command.OnePart,
 		Summary:    "Removes an element from a vector set.",
 		Complexity: logarithmic,
 		Syntax:     "key:key element",
