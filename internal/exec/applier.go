@@ -150,6 +150,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		wait, waitsForCopies := err.(copiesWait)
 		switch {
 		case waitsForCopies:
+			ahead.release() // the reads of clients would queue behind these values
 			e.Durability.Flush()
 			s.awaitCopies(wait, changed)
 		case err == errHeld:
