@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -53,7 +52,7 @@ func (w *worker) execute() error {
 	w.runCommand(&w.frame)
 	c.Resumed = nil
 	if c.Outcome.Starved && c.Spec.RunsScript() && (c.Outcome.Changes > 0 || c.Outcome.Published) {
-		w.takeBack(s, budget.ErrMemory, "a script that has written ran out of memory")
+		w.takeBackScript(s)
 	}
 	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (invariant I1
 	// in docs/internals/architecture.md).

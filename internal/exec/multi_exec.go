@@ -129,24 +129,25 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 	db := s.DB
 	if !runs {
 		c.W.NullArray()
-	} else if !x.runAll(s, q) {
+	} else if err := x.runAll(s, q); err != nil {
 		s.DB = db
-		return x.w.abandonReply(&x.w.frame, c.ReplyStart, x.refused(s, c.Spec, budget.ErrMemory))
+		return x.w.abandonReply(&x.w.frame, c.ReplyStart, x.refused(s, c.Spec, err))
 	}
 	x.leaveMulti(s)
 	return nil
 }
 
-// runAll runs the queued commands. If one lacks memory in a transaction that writes, runAll stops and returns false
+// runAll runs the queued commands. If one lacks memory in a transaction that writes, runAll stops and returns the cause
 // wherever nothing of the transaction then remains: before its first effect, and in a quorum group.
-func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finished bool) {
+func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (cause error) {
 	outer, c, source := x.w.turn.command, &x.frame.ctx, x.w.turn.clock
 	c.Batch.Reset()
 	x.w.turn.command = c
 	x.w.effects.beginTransaction()
 	c.W.Array(len(queue.Commands))
 	began, acted, writes := source.Mono(), false, queue.Flags&(command.Write|command.MayReplicate) != 0
-	finished = true
+	x.w.script.exceeded = nil // an earlier request may have left it
+	reason := ""
 	for i, q := range queue.Commands {
 		earlierReplies := x.w.output.size()
 		if !x.run(s, q) {
@@ -155,7 +156,7 @@ func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finish
 		}
 		acted = acted || hasActed(c)
 		if c.Outcome.Starved && writes && (!acted || x.w.effects.inGroup()) {
-			finished = false
+			reason, cause = x.w.explainShortage("transaction")
 			break
 		}
 		now := source.Mono()
@@ -169,13 +170,13 @@ func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (finish
 		// The time during which others had the worker lock does not count for the next command.
 		began = max(now, x.w.turn.since)
 	}
-	if !finished && acted {
-		x.w.takeBack(s, errDiscarded(budget.ErrMemory.Error()), "a transaction that has written ran out of memory")
+	if cause != nil && acted {
+		x.w.takeBack(s, errDiscarded(cause.Error()), reason)
 	}
 	x.w.effects.endTransaction(s)
 	x.w.turn.command, x.unseen = outer, nil
 	x.frame.trim()
-	return finished
+	return cause
 }
 
 // hasActed reports whether the command that has just run has changed data, its connection or the server.

@@ -34,8 +34,9 @@ type Script struct {
 	changes   int
 	noEffects bool
 	busy      bool
-	starved   bool // see Starved
-	tooLong   bool // see ReplyTooLong
+	starved   bool  // see Starved
+	tooLong   bool  // mayGrow has refused the running command's reply at lua-memory-limit
+	exceeded  error // see Exceed
 	killState atomic.Int32
 }
 
@@ -54,6 +55,10 @@ const (
 	errScriptKilled    = command.ReplyError("ERR Script killed by user.")
 	errReadOnlyScript  = command.ReplyError("ERR Write commands are not allowed from read-only scripts.")
 )
+
+// ErrReplyTooLong is the error of Script.Call for a reply that the script could not hold. The script may catch it.
+const ErrReplyTooLong = command.ReplyError(
+	"ERR not enough memory (the reply of a command is longer than lua-memory-limit)")
 
 // LoopOf returns the index of the event loop that runs a command, or session.NoWorker.
 func LoopOf(c *command.Ctx) int { return workerOf(c).turn.loopIndex }
@@ -117,7 +122,10 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	out := sc.frame.ctx.W
 	out.Buf, sc.tooLong = out.Buf[:0], false
 	sc.run(spec, argv)
-	if sc.frame.ctx.Outcome.Starved && !sc.tooLong && sc.starve() {
+	switch starved := sc.frame.ctx.Outcome.Starved; {
+	case starved && sc.tooLong:
+		return nil, ErrReplyTooLong
+	case starved && sc.starve():
 		return nil, budget.ErrMemory
 	}
 	if sc.w.messages.publisher.Postponed() >= maxPostponed {

@@ -1,8 +1,12 @@
 package exec
 
 import (
+	"strings"
+
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace/locking"
 )
@@ -45,9 +49,35 @@ func (sc *Script) starve() bool {
 // Starved reports whether the script has to end for lack of memory. It stays valid after End.
 func (sc *Script) Starved() bool { return sc.starved }
 
-// ReplyTooLong reports whether the last reply has exceeded lua-memory-limit. The script may catch that error. It stays
-// valid after End.
-func (sc *Script) ReplyTooLong() bool { return sc.tooLong }
+// Exceed is called after End if the script of c has failed at a limit on the memory of scripts, such as
+// lua-memory-limit. A quorum group treats that as a lack of memory. Elsewhere it is an ordinary error, as the server
+// has memory for the rest of a transaction.
+func (sc *Script) Exceed(c *command.Ctx, limit error) {
+	if sc.w.effects.inGroup() {
+		c.Outcome.Starved, sc.exceeded = true, limit
+	}
+}
+
+// explainShortage says why the running request is given up for lack of memory: the reason for the log, and the cause
+// for its client. unit is "script" or "transaction". Exceeding a limit is no OOM error, because clients retry those,
+// and each attempt would cost an election.
+func (w *worker) explainShortage(unit string) (reason string, cause error) {
+	reason = "a " + unit + " that has written ran out of memory"
+	if w.script.exceeded == nil {
+		return reason, budget.ErrMemory
+	}
+	limit := strings.TrimPrefix(w.script.exceeded.Error(), "ERR ")
+	return reason + ": " + limit, command.ReplyError(limit + ". No data was changed.")
+}
+
+// takeBackScript takes back a script of s that has run out of memory outside a transaction.
+func (w *worker) takeBackScript(s *session.Session) {
+	reason, reply := w.explainShortage("script")
+	if reply != budget.ErrMemory {
+		reply = command.ReplyError("ERR Script discarded because of: " + reply.Error())
+	}
+	w.takeBack(s, reply, reason)
+}
 
 func (sc *Script) hasEffects() bool { return sc.changes > 0 || sc.outer.Outcome.Published }
 

@@ -125,7 +125,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	}
 	sc := beginScript(c, entry.flags, readOnly)
 	rn.run = run{c: c, script: sc, name: entry.name}
-	st.Interrupt, st.Starved = rn.interrupter, false
+	st.Interrupt, st.Refusal = rn.interrupter, nil
 	ret, err, returned := rn.interpret(st, entry, args)
 	defer clear(ret) // otherwise a large result would stay in memory until the next script
 	var killed error
@@ -144,8 +144,25 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	if sc.Starved() {
 		return budget.ErrMemory
 	}
-	c.Outcome.Starved = (st.Starved || sc.ReplyTooLong()) && err != nil
-	return replyWith(c, sc, ret, err)
+	reply := replyWith(c, sc, ret, err)
+	switch refusal := fatalRefusal(st, err); {
+	case refusal == lua.ErrNoSpareMemory, c.W.Overflowed:
+		c.Outcome.Starved = true
+	case refusal != nil:
+		sc.Exceed(c, refusal)
+	case reply == errLongReply:
+		sc.Exceed(c, reply)
+	}
+	return reply
+}
+
+// fatalRefusal returns the refusal of memory that has ended a script, or nil. failure is the script's error, or nil.
+// Only the text of an error survives pcall, and raising it again adds a prefix.
+func fatalRefusal(st *lua.State, failure *lua.Error) error {
+	if failure == nil || st.Refusal == nil || !strings.Contains(errorText(failure.Value), st.Refusal.Error()) {
+		return nil
+	}
+	return st.Refusal
 }
 
 // endBusy ends a script that has become busy. If the script was killed, it returns the reply. failure is the script's
@@ -200,7 +217,7 @@ func replyWith(c *command.Ctx, sc *exec.Script, ret []lua.Value, err *lua.Error)
 		r.value(lua.Nil, 0)
 	}
 	if r.full() {
-		c.W.Buf, c.Outcome.Starved = c.W.Buf[:r.start], true
+		c.W.Buf = c.W.Buf[:r.start]
 		return errLongReply
 	}
 	if r.failed {
@@ -275,6 +292,9 @@ func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
 	rn.run.inServer = true
 	reply, err = rn.run.script.Call(rn.args.argv)
 	rn.run.inServer = false
+	if err == exec.ErrReplyTooLong {
+		t.State.Refusal = err
+	}
 	if rn.debugger != nil {
 		rn.debugger.Called(rn.args.argv, reply, err)
 		t.State.Charge(stepsPerCall)

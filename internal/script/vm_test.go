@@ -96,6 +96,25 @@ func TestMemoryErrorsNameTheSetting(t *testing.T) {
 	wantReply(t, c.Do("EVAL", strings.Repeat("type(1) ", 10_000), "0"), want)
 }
 
+// Outside a quorum group, a script that exceeds its limit has failed like any other.
+func TestTransactionGoesOnAfterTheMemoryLimit(t *testing.T) {
+	c := testkit.StartSigrun(t, "--lua-memory-limit", "1mb").Dial(t)
+	c.MustDo("SETRANGE", "large", "2000000", "x")
+	for _, script := range []string{
+		"return string.rep('x', 2000000)",
+		"return server.call('GET', 'large')",
+		"local s = string.rep('x', 300000) return {s, s, s, s}",
+	} {
+		replies := c.Pipeline([]string{"MULTI"}, []string{"EVAL", script, "0"}, []string{"SET", "a", "1"},
+			[]string{"EXEC"})
+		got := replies[3].Elems
+		if len(got) != 2 || got[0].Cause() != "ERR" || !strings.Contains(got[0].Text, "lua-memory-limit") ||
+			!got[1].IsOK() {
+			t.Errorf("EXEC with %q = %.200s, want an error that names the setting, and OK", script, replies[3])
+		}
+	}
+}
+
 // TestInsecureAPI compares getfenv, setfenv and newproxy with a real server's, switched off and on.
 func TestInsecureAPI(t *testing.T) {
 	args := []string{"--enable-protected-configs", "yes"}

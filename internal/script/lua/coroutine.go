@@ -56,7 +56,7 @@ func (t *Thread) NewCoroutine(fn Value) *Coroutine {
 // begin creates the goroutine of co, which starts with the next resume. From now on, co.stop must eventually be called.
 func (co *Coroutine) begin(t *Thread) {
 	if len(t.State.coroutines)+len(t.State.lasting.coroutines) >= maxCoroutines {
-		t.Errorf(errMemory)
+		t.State.refuse(errManyCoroutines)
 	}
 	t.State.coroutines = append(t.State.coroutines, co)
 	co.resume, co.stop = iter.Pull(func(yield func(yielded) bool) {

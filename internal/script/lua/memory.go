@@ -2,6 +2,7 @@ package lua
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"runtime"
@@ -9,6 +10,21 @@ import (
 
 // errMemory is what C Lua says when it is out of memory.
 const errMemory = "not enough memory"
+
+// ErrNoSpareMemory is the Refusal of a run that needs more than State.Available.
+var ErrNoSpareMemory = errors.New(errMemory + " (the server has no more to spare)")
+
+// The refusals at limits that no setting changes.
+var (
+	errLongString     = errors.New(errMemory + " (a string is limited to 2 GiB)")
+	errManyCoroutines = errors.New(errMemory + " (too many coroutines)")
+)
+
+// refuse raises the error of a run that cannot have the memory it asks for.
+func (st *State) refuse(why error) {
+	st.Refusal = why
+	st.current().Raise(String(why.Error()))
+}
 
 // Alloc charges n bytes to the memory limit, and raises an error if it is exceeded. Large allocations also cost ticks.
 func (st *State) Alloc(n int) {
@@ -32,11 +48,10 @@ func (st *State) makeRoom(n int) {
 	st.Collect()
 	attainable := st.attainable(st.used, n)
 	if attainable < withHeadroom(st.used+n) {
-		st.Starved = true
-		st.current().Raise(String(errMemory + " (the server has no more to spare)"))
+		st.refuse(ErrNoSpareMemory)
 	}
 	if !st.reserve(st.used+n, st.MemoryLimit, attainable) {
-		st.current().Raise(st.starve())
+		st.refuse(st.limitError())
 	}
 	st.used += n
 	st.check()
@@ -73,7 +88,8 @@ func (st *State) sweep(dropped int) {
 	runtime.GC()
 	if heapBytes(objectsMetric) > st.heap+3*limit {
 		// The script holds memory that was never accounted for. It must not catch this error and go on.
-		panic(&Error{Value: st.starve(), fatal: true})
+		st.Refusal = st.limitError()
+		panic(&Error{Value: String(st.Refusal.Error()), fatal: true})
 	}
 }
 
@@ -106,10 +122,9 @@ func (st *State) Collect() {
 	}
 }
 
-// starve notes that a script has reached MemoryLimit, and returns its error.
-func (st *State) starve() Value {
-	st.Starved = true
-	return String(MemoryError(cmp.Or(st.LimitName, "the limit"), st.MemoryLimit).Error())
+// limitError is the error of a script that has reached MemoryLimit.
+func (st *State) limitError() error {
+	return MemoryError(cmp.Or(st.LimitName, "the limit"), st.MemoryLimit)
 }
 
 // MemoryError says that a script needs more than the named limit, in bytes, allows.
@@ -123,7 +138,7 @@ const maxString = 1 << 31
 // AllocString charges a string of n bytes to the memory limit. It raises an error if the string is too long.
 func (t *Thread) AllocString(n int) {
 	if n > maxString {
-		t.Raise(String(errMemory))
+		t.State.refuse(errLongString)
 	}
 	t.State.Alloc(stringBytes + n)
 }

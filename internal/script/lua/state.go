@@ -28,8 +28,9 @@ type State struct {
 	// Available, unless nil, returns how many more bytes the process can have, after trying to free wanted bytes. A run
 	// asks whenever it has outgrown its reservation.
 	Available func(wanted int) int
-	// Starved is set when a run is refused memory, even if it catches the error. The host clears it.
-	Starved bool
+	// Refusal is why a run was last refused memory, or nil. The run got its text as an error, and may have caught that.
+	// The host clears it, and sets it for refusals of its own.
+	Refusal error
 	// LimitName is what users call MemoryLimit. The error about memory mentions it.
 	LimitName string
 	// Random is the generator behind math.random. States may share one while only one of them runs.

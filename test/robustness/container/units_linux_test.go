@@ -64,7 +64,8 @@ type ledger struct {
 	moved int
 }
 
-// try sends a unit, and reports whether it has finished. The only other outcome is OOM without any change.
+// try sends a unit, and reports whether it has finished. The only other outcome is an error about memory, without any
+// change.
 func (l *ledger) try(name string, requests [][]string) (finished bool) {
 	c := l.dial()
 	defer c.Close()
@@ -74,7 +75,7 @@ func (l *ledger) try(name string, requests [][]string) (finished bool) {
 	finished = !last.IsError() && !slices.ContainsFunc(last.Elems, testkit.Reply.IsError)
 	if finished {
 		l.moved++
-	} else if last.Cause() != "OOM" {
+	} else if last.Cause() != "OOM" && !strings.Contains(last.Text, "lua-memory-limit") {
 		l.tr.Errorf("the %s got %.200s", name, last)
 	}
 	_, _ = c.TryDo("PING") // a leader that takes the unit back answers no more, and closes the connection
