@@ -4,10 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/memory/budget"
+	"sigrun/internal/testkit"
 )
 
 // limitRoom puts the rig under a memory limit that leaves room bytes.
@@ -46,6 +49,40 @@ func TestClientsWithNegligibleBuffersStay(t *testing.T) {
 	Inspection{Tx: r.Tx, worker: r.w}.CloseLargestClients(20 << 20)
 	exectest.Equal(t, "the large client is closed", large.Is(session.Closing), true)
 	exectest.Equal(t, "the small client is closed", small.Is(session.Closing), false)
+}
+
+// A write that the server holds back must not make its client the first to be closed.
+func TestWriterThatWaitsForMemoryIsNotStuck(t *testing.T) {
+	r := newRig(t, 1, clock.Real)
+	value := strings.Repeat("v", 100_000)
+	r.State.Set(state.Congested, true)
+	defer r.State.Set(state.Congested, false)
+	stuck := func() (writer, other bool) {
+		var sessions []*session.Session
+		r.global(func() { sessions = r.Sessions.Snapshot() })
+		for _, s := range sessions {
+			measured := make(chan struct{})
+			s.Conn.Post(func(*worker) {
+				s.Measure()
+				writer = writer || s.Usage.Stuck && s.Wait != nil
+				other = other || s.Usage.Stuck && s.Wait == nil
+				close(measured)
+			})
+			<-measured
+		}
+		return writer, other
+	}
+	r.dialDo("SET", "k", value)
+	testkit.Eventually(t, "the write to wait", func() bool { return r.Sessions.Waits.Parked.Load() == 1 })
+	stuck() // so the writer's grace period begins first
+	_, err := r.dial().Conn().Write([]byte("*2\r\n$4\r\nECHO\r\n$200000\r\n" + value))
+	testkit.NoError(t, err)
+	testkit.Eventually(t, "the client with half a request to be stuck", func() bool {
+		_, other := stuck()
+		return other
+	})
+	writer, _ := stuck()
+	exectest.Equal(t, "the writer is stuck", writer, false)
 }
 
 func TestRefusedReplyCostsNoOtherClientItsReply(t *testing.T) {

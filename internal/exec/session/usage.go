@@ -2,6 +2,7 @@ package session
 
 import (
 	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
 	"sigrun/internal/memory"
 )
 
@@ -17,9 +18,10 @@ type Usage struct {
 	NetOut  uint64
 
 	// Stuck says that the connection has Buffers, and has neither sent nor received a byte for memory.GracePeriod.
+	// The time in which a client has taken all its replies, and the server makes it wait for memory, does not count.
 	Stuck   bool
 	moved   uint64     // the bytes that had been sent and received at movedAt
-	movedAt clock.Mono // when Measure last saw moved change
+	movedAt clock.Mono // when Measure last saw moved change, or the client wait for memory
 }
 
 // Shared returns the bytes of unsent output that refer to a stored string or a message, instead of being a copy.
@@ -84,7 +86,9 @@ func (s *Session) measureBuffers(size, shared int) {
 		return
 	}
 	now := clock.Real.Mono()
-	if moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent+undelivered); moved != u.moved {
+	moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent+undelivered)
+	heldBack := s.Is(Held) && s.Wait.Reason == command.ForMemory && u.Unsent+undelivered == 0
+	if moved != u.moved || heldBack {
 		u.moved, u.movedAt = moved, now
 	}
 	u.Stuck = now.Sub(u.movedAt) >= memory.GracePeriod
