@@ -27,7 +27,7 @@ type multiExecutor struct {
 	keys      command.KeyFinder
 	valueKeys []keyspace.Key
 	spare     *session.Queue  // the last transaction's queue, for reuse; may be nil
-	unseen    keyspace.Hashes // the keys that the running transaction has failed to read for lack of memory
+	unseen    keyspace.Hashes // the keys of those commands of the running transaction that have lacked memory
 }
 
 // Handlers returns the handlers of MULTI, EXEC, DISCARD, WATCH and UNWATCH.

@@ -201,7 +201,7 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
 	x.w.runHandler(x.frame, x.handlerFor(c))
-	if c.Outcome.Starved && c.Spec.Is(command.ReadOnly) {
+	if c.Outcome.Starved {
 		x.noteUnseen(c.Keys)
 	}
 	if x.w.stats.Auditing() {
@@ -215,7 +215,7 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	return true
 }
 
-// noteUnseen records the keys of a read whose reply was refused.
+// noteUnseen records the keys of a command that was refused for lack of memory.
 func (x *multiExecutor) noteUnseen(keys []keyspace.Key) {
 	if x.unseen == nil {
 		x.unseen = keyspace.Hashes{}
@@ -225,8 +225,8 @@ func (x *multiExecutor) noteUnseen(keys []keyspace.Key) {
 	}
 }
 
-// handlerFor refuses a write that does not fit after all, and one to a key that the transaction has failed to read, as
-// DEL after LRANGE.
+// handlerFor refuses a write that does not fit after all, and one to a key of an earlier command that did not, as DEL
+// after LRANGE or COPY.
 func (x *multiExecutor) handlerFor(c *command.Ctx) command.Handler {
 	isUnseen := func(k keyspace.Key) bool { return x.unseen[k.Hash] }
 	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) && slices.ContainsFunc(c.Keys, isUnseen) ||

@@ -69,6 +69,22 @@ func TestTransactionWithoutRoomChangesNothing(t *testing.T) {
 	wantText(t, c.MustDo("DBSIZE"), "0")
 }
 
+func TestTransactionKeepsWhatItCouldNotCopy(t *testing.T) {
+	t.Parallel()
+	_, c := startLimited(t)
+	const part = 1 << 20
+	for at := testMemoryLimit / 2; at >= 0; at -= part { // all pages are written, and the string never moves
+		c.MustDo("SETRANGE", "old", fmt.Sprint(at), testkit.Noise(at, part))
+	}
+	replies := c.Pipeline(
+		[]string{"MULTI"}, []string{"DECR", "a"}, []string{"COPY", "old", "new"}, []string{"DEL", "old"},
+		[]string{"INCR", "b"}, []string{"EXEC"},
+	)[5].Elems
+	expectOOM(t, replies[1])
+	expectOOM(t, replies[2])
+	wantText(t, c.MustDo("EXISTS", "a", "old", "b"), "3")
+}
+
 func TestReplyWithoutRoomIsRefused(t *testing.T) {
 	t.Parallel()
 	_, c := startLimited(t)
