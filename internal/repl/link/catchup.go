@@ -28,9 +28,28 @@ func (s *stream) startCatchUp() {
 	s.peer.d.running.Go(s.catchUp)
 }
 
+// catchUpBytes is the size of the buffers of one catchUp.
+const catchUpBytes = 2 * spool.ChunkSize
+
+// awaitTurnToCatchUp counts p in downstream.catchingUp once it has its turn, or its connection has ended. Each replica
+// that catches up has buffers, a file, and a thread while it waits for the disk. Hundreds of them would use up the room
+// faster than the governor can act, whereas those that wait share the feed.
+func (p *replicaConn) awaitTurnToCatchUp() {
+	all := &p.d.down.catchingUp
+	for {
+		if bytes := all.Add(catchUpBytes); bytes <= p.d.Limiter.Batch(bytes) || p.ctx.Err() != nil {
+			return
+		}
+		all.Add(-catchUpBytes)
+		clock.Sleep(spillPeriod)
+	}
+}
+
 // catchUp serves the replica until its loop can take over.
 func (s *stream) catchUp() {
-	both := s.peer.borrow(2)
+	defer s.peer.d.down.catchingUp.Add(-catchUpBytes)
+	s.peer.awaitTurnToCatchUp()
+	both := s.peer.borrow(catchUpBytes / spool.ChunkSize)
 	if both == nil {
 		return
 	}

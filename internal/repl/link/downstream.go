@@ -14,9 +14,10 @@ import (
 
 // downstream carries out the node's actions about its replicas.
 type downstream struct {
-	d        *driver
-	sent     atomic.Uint64
-	borrowed atomic.Int64 // bytes; see replicaConn.borrow
+	d          *driver
+	sent       atomic.Uint64
+	borrowed   atomic.Int64 // bytes; see replicaConn.borrow
+	catchingUp atomic.Int64 // bytes; see replicaConn.awaitTurnToCatchUp
 	// streams lets notify run without a lock. It is replaced under driver.mu.
 	streams atomic.Pointer[[]*stream]
 

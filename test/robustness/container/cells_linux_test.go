@@ -40,6 +40,7 @@ var cells = []cell{
 	{"tier", tier},
 	{"sync", slowSync},
 	{"frozen", frozenReplica},
+	{"stalled-replicas", stalledReplicas},
 	{"resync", resync},
 	{"quorum", quorum},
 	{"follower", frozenFollower},
@@ -78,7 +79,7 @@ var sample = map[string][]string{
 var usualPolicy = map[string]string{
 	"quorum": noEviction, "tls": noEviction, "sync": noEviction, "bulk": noEviction,
 	"follower": allKeysLRU, "conns": allKeysLRU, "subscribers": allKeysLRU, "tier": allKeysLRU,
-	"rejoin": noEviction, "transaction": noEviction, "uploads": allKeysLRU,
+	"stalled-replicas": allKeysLRU, "rejoin": noEviction, "transaction": noEviction, "uploads": allKeysLRU,
 	"watch": noEviction, "blocked": noEviction, "records": noEviction,
 	"restore": noEviction, "tracking": allKeysLRU, "writers": allKeysLRU, "growing": allKeysLRU,
 }

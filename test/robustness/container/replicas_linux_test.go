@@ -43,6 +43,21 @@ func frozenReplica(tr *trial) {
 	s.expectCopy(replica)
 }
 
+// stalledReplicas lets hundreds of replicas continue the stream, and read none of it. They share one copy,
+// which fits.
+func stalledReplicas(tr *trial) {
+	s := tr.start().fill()
+	s.addReplica() // only then is there a backlog
+	info := s.Info("replication")
+	for range 300 {
+		s.connect().Send("PSYNC", info["master_replid"], fmt.Sprint(atoi(info["master_repl_offset"])+1))
+		s.write([]string{"PING"})
+	}
+	const size = 500_000
+	s.send(12*mb, size, 10*fillRate, func() []string { return []string{"SET", "large", noise(size)} })
+	s.ExpectNumber("evicted_clients", 0)
+}
+
 // resync makes a full server the replica of another, so that it has to replace all its data.
 func resync(tr *trial) {
 	primary, replica := tr.startOutside().fill(), tr.start().fill()
