@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
 )
 
@@ -131,6 +132,14 @@ func (s *Stream) Expect(size int) {
 	e.Feed.Expect(size)
 	e.Keyspace.AwaitFrees()
 	e.Limiter.Fits(int64(size))
+}
+
+// ExpectPiece makes room for a string of that size, which is about to be stored. It may search all keys for values to
+// compress, so call it only once for each.
+func (s *Stream) ExpectPiece(size int) {
+	if e := s.applier.engine; size >= offheap.PieceUnit && e.Limiter.Limit() > 0 {
+		e.Keyspace.WithTxn(func(t *keyspace.Txn) { t.MakeRoomForPiece(memory.Stream, size) })
+	}
 }
 
 // applyBatch applies the batch that input begins with, and returns how many bytes it relayed. A slow write or a group

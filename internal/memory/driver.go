@@ -10,29 +10,45 @@ import (
 
 // DataLimit is the limit on a server's data. The zero value is no limit. It is safe for concurrent use.
 type DataLimit struct {
-	bytes  atomic.Int64 // the lower of configured and frozenAt
+	bytes  atomic.Int64 // the lowest of configured, frozenAt and what piece leaves
 	lowest atomic.Int64 // see Usage.Lowest
+	piece  atomic.Int64 // see Usage.Piece
 
 	mu                   sync.Mutex
 	configured, frozenAt int64
+	process              int64 // Limiter.Limit
 }
 
 // Bytes returns the limit, or 0 for none.
 func (d *DataLimit) Bytes() int64 { return d.bytes.Load() }
 
-// Configure sets the limit to a result of Limiter.DataLimit, and reports whether it has changed.
-func (d *DataLimit) Configure(limit int64) (changed bool) { return d.set(&d.configured, limit) }
+// Configure sets the limit to l.DataLimit of the setting maxMemory, and reports whether that has changed.
+func (d *DataLimit) Configure(l *Limiter, maxMemory uint64) (changed bool) {
+	d.update(func() {
+		limit := l.DataLimit(maxMemory)
+		changed, d.configured, d.process = limit != d.configured, limit, l.Limit()
+		d.lowest.Store(Unlimited)
+	})
+	return changed
+}
 
 // Freeze lowers the limit to a little above size, so that an overwrite evicts nothing. With 0, it lifts that again.
-func (d *DataLimit) Freeze(size int64) { d.set(&d.frozenAt, size+min(size, FreeBytes)) }
+func (d *DataLimit) Freeze(size int64) {
+	d.update(func() {
+		d.frozenAt = size + min(size, FreeBytes)
+		d.lowest.Store(Unlimited)
+	})
+}
 
-func (d *DataLimit) set(part *int64, to int64) (changed bool) {
+// SetPiece makes the limit leave room for the copies of a piece of that size.
+func (d *DataLimit) SetPiece(size int64) { d.update(func() { d.piece.Store(size) }) }
+
+func (d *DataLimit) update(change func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	*part = to
-	d.lowest.Store(Unlimited)
-	limit := min(d.configured, cmp.Or(d.frozenAt, Unlimited))
-	return d.bytes.Swap(limit) != limit
+	change()
+	capacity := capacityOf(d.process, d.piece.Load())
+	d.bytes.Store(min(d.configured, cmp.Or(d.frozenAt, Unlimited), cmp.Or(capacity, Unlimited)))
 }
 
 // Usage begins a snapshot of data of that size in the process of l.
@@ -43,7 +59,7 @@ func (d *DataLimit) Usage(l *Limiter, used int64) Usage {
 	}
 	return Usage{
 		Machine: l.Size(), Enforced: l.enforced.Load(), Room: l.Room(),
-		MaxMemory: d.Bytes(), Used: used, Lowest: min(lowest, used),
+		MaxMemory: d.Bytes(), Used: used, Lowest: min(lowest, used), Piece: d.piece.Load(),
 	}
 }
 

@@ -121,7 +121,7 @@ func TestNobodyPaysForACommandThatOvershoots(t *testing.T) {
 
 func TestFrozenDataMayBeOverwritten(t *testing.T) {
 	var limit DataLimit
-	limit.Configure(200 * mb)
+	limit.Configure(&Limiter{}, 200*mb)
 	limit.Freeze(100 * mb)
 	for used, want := range map[int64]Step{100*mb + FreeDataBytes: Run, 101 * mb: Evict} {
 		u := limit.Usage(&Limiter{}, used)

@@ -75,7 +75,7 @@ func (l *Limiter) Reserve() int64 { return reserveOf(l.Size()) }
 func (l *Limiter) negligible() int64 { return negligibleOf(l.Size()) }
 
 // capacity returns the most data that the limit allows, or 0 if no limit is enforced.
-func (l *Limiter) capacity() int64 { return capacityOf(l.Limit()) }
+func (l *Limiter) capacity() int64 { return capacityOf(l.Limit(), 0) }
 
 // DataLimit returns the setting maxMemory, or the capacity if that is less. It is 0 if there is neither.
 func (l *Limiter) DataLimit(maxMemory uint64) int64 {

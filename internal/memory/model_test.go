@@ -68,7 +68,7 @@ func newModel(t *testing.T, s settings, random *rng.Source) *model {
 	m := &model{settings: s, t: t, random: random}
 	m.limiter.Measure = func() int64 { return program + m.used }
 	m.limiter.Configure(s.limit, true)
-	m.data.Configure(m.limiter.DataLimit(uint64(s.maxMemory)))
+	m.data.Configure(&m.limiter, uint64(s.maxMemory))
 	return m
 }
 

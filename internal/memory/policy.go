@@ -148,7 +148,7 @@ func (u *Usage) mayEvict(a *Attempt) bool {
 	case !u.Evicts():
 		return false
 	case a.Caller == CacheLoader:
-		return !u.mayCompress() && u.Short() && u.Used > capacityOf(u.Machine)
+		return !u.mayCompress() && u.Short() && u.Used > capacityOf(u.Machine, u.Piece)
 	case a.Caller == Reserver:
 		return a.Results[Compress] != Working || !u.mayCompress()
 	}

@@ -6,6 +6,9 @@ package memory
 // reclaim, it may collect garbage.
 func (l *Limiter) Fits(size int64) bool { return !l.enforced.Load() || size <= l.Available(size) }
 
+// FitsPiece is Fits for a piece of that size and a copy of it.
+func (l *Limiter) FitsPiece(size int64) bool { return l.Fits(2 * size) }
+
 // NoRoom reports whether the limit allows no more data. Data that is itself the cause stops half a reserve early,
 // because loading it again takes a little more memory. data returns its size.
 func (l *Limiter) NoRoom(data func() int64) bool {

@@ -48,8 +48,12 @@ func reserveOf(limit int64) int64 {
 // negligibleOf returns the size below which a buffer or a queue is not to blame for a shortage.
 func negligibleOf(limit int64) int64 { return reserveOf(limit) / spareReserves }
 
-// capacityOf returns the most data that a process with that limit may hold.
-func capacityOf(limit int64) int64 { return limit - spareReserves*reserveOf(limit) }
+// capacityOf returns the most data that a process with that limit may hold, if its largest piece has that size. A piece
+// exists up to three times while it is saved or loaded. Half of the spare reserves are enough for a small one.
+func capacityOf(limit, piece int64) int64 {
+	reserve := reserveOf(limit)
+	return max(limit-spareReserves*reserve-2*max(piece-reserve, 0), limit/bestRatio)
+}
 
 // limitFor returns the lowest limit of a process that may hold that much data.
 func limitFor(data int64) int64 {

@@ -18,6 +18,7 @@ type Usage struct {
 	Used      int64 // the data
 	Lowest    int64 // the least that Used has been since MaxMemory was set
 	Reserved  int64 // the part of MaxMemory that is being freed for a waiting write
+	Piece     int64 // the size of the largest part of the data that is saved and loaded whole
 
 	Disk      int64 // how much more of the data the tier can take
 	DiskBatch int64 // how much the tier takes at a time; 0 without a tier
@@ -54,7 +55,20 @@ func (u *Usage) beyond(excess int64) int64 {
 	if !u.Enforced {
 		return excess
 	}
-	return min(excess, capacityOf(u.Machine)+reserveOf(u.Machine)-u.MaxMemory)
+	return min(excess, capacityOf(u.Machine, u.Piece)+reserveOf(u.Machine)-u.MaxMemory)
+}
+
+// CostOfPiece returns by how much MaxMemory falls if the data gets a piece of that size.
+func (u *Usage) CostOfPiece(size int64) int64 {
+	if !u.Enforced {
+		return 0
+	}
+	return max(u.MaxMemory-capacityOf(u.Machine, size), 0)
+}
+
+// LimitedByPiece reports whether MaxMemory is lower than it would be without Piece.
+func (u *Usage) LimitedByPiece() bool {
+	return u.Enforced && u.Piece > reserveOf(u.Machine) && u.MaxMemory == capacityOf(u.Machine, u.Piece)
 }
 
 // Margin returns by how much the data may exceed MaxMemory while something catches up.

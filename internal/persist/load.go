@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/persist/snapshot"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
@@ -66,6 +67,9 @@ func (l *loader) aofOptions(cfg aof.Config, t aof.Tolerance) *aof.LoadOptions {
 		Queue:     l.queue,
 		Flush:     l.Replay.Flush,
 		CheckRoom: func() error { return l.checkRoom(0) },
+		Expect: func(size int) {
+			l.Keyspace.WithTxn(func(t *keyspace.Txn) { t.MakeRoomForPiece(memory.Loader, size) })
+		},
 		NewFile: func(string) {
 			l.progress.before.Store(l.progress.loaded.Load())
 			l.Replay.Select(0)

@@ -104,6 +104,9 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 		files.Abort(false) // half of the data must not become the base
 		return aof.ErrAborted
 	case err != nil:
+		if errors.Is(err, keyspace.ErrNoRoomForCommand) {
+			r.Logf(logs.Warning, "Can't rewrite the AOF: %v. Set aof-use-rdb-preamble yes.", err)
+		}
 		files.Abort(true)
 		return err
 	}

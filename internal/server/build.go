@@ -79,6 +79,7 @@ func (s *Server) buildStorage() (err error) {
 		return errors.Join(err, s.closeStorage())
 	}
 	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: event.NewWakeup()}
+	s.ks.Space().WatchPieces(s.evictor.limit.SetPiece)
 	s.evictor.reclaimer = defrag.New(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.toleratedGaps)
 	s.evictor.compressor = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
@@ -216,7 +217,7 @@ func (s *Server) buildServices() {
 		reserved, _ := s.evictor.reservations.current()
 		return s.evictor.limit.Bytes() - reserved
 	})
-	s.ks.Reclaim, s.ks.Relieve = s.evictor.makeRoomForReplay, s.evictor.relieve
+	s.ks.Reclaim, s.ks.Relieve, s.ks.FitsPiece = s.evictor.makeRoomForReplay, s.evictor.relieve, s.limiter.FitsPiece
 	s.evictor.reclaimer.Start()
 	s.evictor.compressor.Start(s.evictor.reclaimer.Settle)
 	s.governor = s.newGovernor()

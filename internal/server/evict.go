@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/offheap"
 )
 
 // evictor keeps the data within its limit. It asks package memory on behalf of commands, replays and the housekeeper,
@@ -24,6 +25,8 @@ type evictor struct {
 	limit memory.DataLimit
 	loops int64
 	kick  event.Wakeup // wakes the housekeeper
+
+	loggedPiece int64 // the largest that watch has logged
 
 	reservations reservations
 	offloader    *offload.Offloader // nil without a tier
@@ -41,7 +44,7 @@ func (v *evictor) configure() {
 	limit := v.s.dataLimit()
 	v.s.ks.SetPolicy(policies[cfg.Int(config.MaxMemoryPolicy)], int(cfg.Int(config.MaxMemorySamples)),
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
-	changed := v.limit.Configure(limit)
+	changed := v.limit.Configure(v.s.limiter, cfg.Uint(config.MaxMemory))
 	v.compressor.Configure(limit > 0)
 	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
@@ -138,6 +141,10 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (
 		c.Tx.SweepFirst(c.Keys[0])
 		defer c.Tx.ForgetFirst()
 	}
+	if need >= offheap.PieceUnit {
+		u := v.usage()
+		need += u.CostOfPiece(largestPiece(c))
+	}
 	verdict := memory.MakeRoom(v, helper{c.Tx, sampler}, caller, need)
 	if verdict.Over {
 		v.markOverLimit()
@@ -156,6 +163,21 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (
 		return false, &command.Wait{Reason: command.ForDisk, Until: verdict.Until}
 	}
 	return false, &command.Wait{Reason: command.ForMemory, Until: verdict.Until}
+}
+
+// largestPiece returns the size of the largest piece that c may store. A string is none, and the payload of RESTORE
+// may hold any number of small ones.
+func largestPiece(c *command.Ctx) int64 {
+	var size int
+	for _, k := range c.Keys {
+		size = max(size, offheap.KeyWeight*len(k.B))
+	}
+	if c.Spec.Categories&(command.CatString|command.CatKeyspace) == 0 {
+		for _, arg := range c.Argv {
+			size = max(size, len(arg))
+		}
+	}
+	return int64(size)
 }
 
 // isQuiet reports whether the policy has nothing to decide. Most commands get no further, and need no snapshot.
@@ -181,7 +203,12 @@ func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller, need
 	if u.Short() && u.Strained() && !mayEvict {
 		v.compressor.Rescue()
 	}
-	return memory.MakeRoom(v, h, caller, need).Full
+	full = memory.MakeRoom(v, h, caller, need).Full
+	if need >= offheap.PieceUnit && !v.s.limiter.FitsPiece(need) { // compression leaves gaps, where no piece fits
+		v.reclaimer.Defragment(tx, offheap.PieceUnit, math.MaxInt64)
+		v.reclaimer.ReturnPages(0, math.MaxInt64)
+	}
+	return full
 }
 
 // relieve implements keyspace.Keyspace.Relieve.
@@ -249,6 +276,11 @@ func (v *evictor) markWithinLimit() {
 // watch runs several times a second. It notices when memory crosses the limit, in either direction,
 // while no commands run.
 func (v *evictor) watch() {
+	if u := v.usage(); u.Piece > v.loggedPiece && u.LimitedByPiece() {
+		v.loggedPiece = u.Piece
+		v.s.opt.Logf(logs.Notice, "A large element, key or JSON document needs room for its copies. While it "+
+			"exists, maxmemory-policy applies from %d MB of data.", u.MaxMemory>>20)
+	}
 	switch limit := v.limit.Bytes(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:
 		v.markWithinLimit()

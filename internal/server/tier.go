@@ -48,7 +48,9 @@ func (d *diskTier) open() (err error) {
 		FS: d.fs, Dir: dir, Affordable: d.s.limiter.Batch,
 		TableGrew: func(bytes int64) { d.s.host.Meter.AddOwn(bytes) },
 		ReadsGrew: func(bytes int64) { d.s.host.Clients.Add(bytes) },
-		ReadTook:  func(elapsed time.Duration) { d.s.host.Tier.ReadTook(elapsed) },
+		// A cold value is read whole.
+		Counted:  func(length int64, n int) { d.s.ks.Space().CountPiece(length, n) },
+		ReadTook: func(elapsed time.Duration) { d.s.host.Tier.ReadTook(elapsed) },
 	})
 	switch {
 	case errors.Is(err, vfs.ErrLocked):

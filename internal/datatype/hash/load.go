@@ -76,7 +76,8 @@ type loadedField struct {
 	// least is the base of the relative expiries in Redis's formats, in Unix milliseconds.
 	least  int64
 	name   []byte
-	value  []byte
+	value  []byte // in room, unless it is long
+	room   []byte
 	expiry clock.UnixMilli
 }
 
@@ -84,7 +85,7 @@ type loadedField struct {
 func (f *loadedField) pair(r *rdb.Reader) (err error) {
 	f.expiry = NoExpiry
 	if f.name, err = r.AppendString(f.name[:0]); err == nil {
-		f.value, err = r.AppendString(f.value[:0])
+		f.value, err = r.KeptString(&f.room)
 	}
 	return err
 }

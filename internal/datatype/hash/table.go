@@ -60,7 +60,7 @@ func (t table) fill(v, b []byte) {
 		copy(v, b)
 		return
 	}
-	r := t.Heap.Clone(b)
+	r := t.Heap.CloneElement(b)
 	value.PutBlob(v, r, len(b))
 	t.AddBytes(t.Heap.Size(r))
 }

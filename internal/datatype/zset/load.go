@@ -35,11 +35,10 @@ func loadPairs(r *rdb.Reader, b value.Builder, readScore func() (float64, error)
 	}
 	s := NewLarge(b.Heap())
 	s.Reserve(int(min(n, maxPreallocated)))
-	var member []byte
+	var room []byte
 	for range n {
-		p, err := r.String()
+		member, err := r.KeptString(&room)
 		if err == nil {
-			member = append(member[:0], p...)
 			err = loadScore(r, b, &s, member, readScore)
 		}
 		if err != nil {

@@ -65,7 +65,7 @@ func decodeLayer(r *rdb.ModuleReader, b sketch.Bloom) error {
 	}
 	bits := r.String()
 	l.Bytes = uint64(len(bits))
-	if err := addLayerWith(b, l, bits); err != nil {
+	if err := addLayerWith(r, b, l, bits); err != nil {
 		return err
 	}
 

@@ -97,20 +97,21 @@ func (f format) load(r *rdb.ModuleReader, b value.Builder) {
 // quotaFor allows an array of at most the size of data. So a header cannot claim memory that the input does not fill.
 func quotaFor(data []byte) *sketch.Quota { return &sketch.Quota{Bytes: uint64(len(data))} }
 
-// fillLast copies data into the last array of s, which must have the same size.
-func fillLast(s sketch.Sketch, data []byte) error {
-	last := s.Arrays() - 1
-	if len(s.Array(last)) != len(data) {
+// fillLast moves data into the last array of the new sketch s, which must have the same size. r has read data, or is
+// nil.
+func fillLast(r *rdb.ModuleReader, s sketch.Sketch, data []byte) error {
+	last := s.Array(s.Arrays() - 1)
+	if len(last) != len(data) {
 		return sketch.ErrInvalid
 	}
-	s.Write(last, 0, data)
+	r.Move(last, data)
 	return nil
 }
 
 // addLayerWith adds a layer that has the given bits to b.
-func addLayerWith(b sketch.Bloom, l sketch.Layer, bits []byte) error {
+func addLayerWith(r *rdb.ModuleReader, b sketch.Bloom, l sketch.Layer, bits []byte) error {
 	if err := b.AddLayer(l, quotaFor(bits)); err != nil {
 		return err
 	}
-	return fillLast(b.Sketch, bits)
+	return fillLast(r, b.Sketch, bits)
 }

@@ -23,5 +23,5 @@ func decodeCountMin(r *rdb.ModuleReader, h *offheap.Heap) (sketch.Sketch, error)
 	if err != nil {
 		return sketch.Sketch{}, err
 	}
-	return c.Sketch, fillLast(c.Sketch, cells)
+	return c.Sketch, fillLast(r, c.Sketch, cells)
 }

@@ -46,7 +46,7 @@ func decodeCuckoo(r *rdb.ModuleReader, h *offheap.Heap) (sketch.Sketch, error) {
 		if err := c.Grow(quotaFor(slots)); err != nil {
 			return c.Sketch, err
 		}
-		if err := fillLast(c.Sketch, slots); err != nil {
+		if err := fillLast(r, c.Sketch, slots); err != nil {
 			return c.Sketch, err
 		}
 	}

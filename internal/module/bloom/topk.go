@@ -51,7 +51,7 @@ func decodeTopK(r *rdb.ModuleReader, h *offheap.Heap) (sketch.Sketch, error) {
 	if err != nil {
 		return sketch.Sketch{}, err
 	}
-	if err := fillLast(t.Sketch, buckets); err != nil {
+	if err := fillLast(nil, t.Sketch, buckets); err != nil {
 		return t.Sketch, err
 	}
 	for i := 0; i < int(s.K) && r.Err() == nil; i++ {

@@ -36,7 +36,8 @@ const bitmapVersion = 1
 type valkeyBuilder struct {
 	valkeyHeader
 	heap   *offheap.Heap
-	filter sketch.Bloom // the first layer creates it, because its bitmap has the seed
+	reader *rdb.ModuleReader // nil for BF.LOAD
+	filter sketch.Bloom      // the first layer creates it, because its bitmap has the seed
 }
 
 // addBitmap adds a layer, which needs a call of SetLoad afterwards. It reports whether the bitmap is valid.
@@ -57,7 +58,7 @@ func (v *valkeyBuilder) addBitmap(bitmap []byte) bool {
 		Capacity: 1, // placeholder until SetLoad
 		Error:    config.Tightened(v.Error, v.filter.Arrays()),
 	}
-	return head.Seed == config.Seed && addLayerWith(v.filter, l, bitmap) == nil
+	return head.Seed == config.Seed && addLayerWith(v.reader, v.filter, l, bitmap) == nil
 }
 
 func (v *valkeyHeader) config(seed [32]byte) sketch.BloomConfig {
@@ -98,7 +99,7 @@ func encodeValkeyBloom(e *encoder, s sketch.Sketch) {
 }
 
 func decodeValkeyBloom(r *rdb.ModuleReader, h *offheap.Heap) (sketch.Sketch, error) {
-	v := valkeyBuilder{heap: h}
+	v := valkeyBuilder{heap: h, reader: r}
 	v.Layers = r.Uint()
 	v.Expansion = uint32(r.Uint())
 	v.Error = r.Double()

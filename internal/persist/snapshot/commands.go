@@ -46,7 +46,7 @@ func (Commands) Elements(dst, key []byte, e *value.Elements, h *offheap.Heap, re
 }
 
 // Parts implements keyspace.Saver.
-func (Commands) Parts(dst []byte, s value.Saving, key []byte) []byte {
+func (Commands) Parts(dst []byte, s value.Saving, key []byte, _ func([]byte)) []byte {
 	return s.AppendCommands(dst, key)
 }
 
@@ -70,7 +70,7 @@ func (Commands) Text(key, s []byte) func() ([]byte, bool) {
 }
 
 // Finish implements keyspace.Saver.
-func (Commands) Finish(p []byte) []byte { return p }
+func (Commands) Finish(p []byte, put func([]byte)) { put(p) }
 
 // Take implements keyspace.Saver.
 func (Commands) Take(s value.Saving, key []byte, h *offheap.Heap, n int) (done bool) {
@@ -86,35 +86,12 @@ var (
 // started with Commands, and is released even on failure. delay is called with the number of keys saved since its last
 // call (rdb-key-save-delay).
 func WriteCommands(c *keyspace.Snapshot, w io.Writer, head, libraries [][]byte, delay func(keys int64)) error {
-	buf := make([]byte, 0, bufferSize)
-	flush := func() error {
-		for ; len(head) > 0; head = head[1:] { // head can be too large to copy into buf
-			if _, err := w.Write(head[0]); err != nil {
-				return err
-			}
-		}
-		for ; len(libraries) > 0; libraries = libraries[1:] { // and so can the libraries together
-			if _, err := w.Write(resp.AppendCommand(nil, append(functionLoad[:2:2], libraries[0])...)); err != nil {
-				return err
-			}
-		}
-		_, err := w.Write(buf)
-		buf = buf[:0]
-		return err
+	buffered := newBuffer(w) // the walk reports its errors
+	for _, p := range head {
+		_ = buffered.write(p)
 	}
-	saved := int64(0)
-	err := c.Walk(func(p []byte) error {
-		buf = append(buf, p...)
-		now := c.Saved()
-		delay(now - saved)
-		saved = now
-		if len(buf) < bufferSize {
-			return nil
-		}
-		return flush()
-	})
-	if err != nil {
-		return err
+	for _, code := range libraries {
+		_ = buffered.write(resp.AppendCommand(nil, append(functionLoad[:2:2], code)...))
 	}
-	return flush()
+	return buffered.walk(c, delay)
 }

@@ -21,6 +21,7 @@ type Loader struct {
 	// CheckRoom, unless nil, becomes the rdb.Reader.CheckRoom of each value.
 	CheckRoom func(size int) error
 
+	expect     func(size int) // makeRoomForPiece, bound once
 	tx         *keyspace.Txn
 	workerLock *keyspace.WorkerLock
 	keep       bool // keep expired keys, as a replica does
@@ -59,6 +60,7 @@ func (l *Loader) Expect(bytes int64) { l.keyBudget = uint64(max(0, bytes)) / min
 func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *Loader {
 	g := ks.NewWorkerLock()
 	l := &Loader{tx: ks.NewTxn(g, nil), workerLock: g, keep: keepExpired, limits: limits}
+	l.expect = l.makeRoomForPiece
 	l.tx.Begin(keyspace.Replay) // treat expired keys as present
 	l.tx.Usage.OpenBudget()
 	return l
@@ -196,6 +198,17 @@ func (l *Loader) Growing(kind dict.Kind, word uint64, size int) {
 	l.lock()
 }
 
+// makeRoomForPiece implements rdb.Reader.Expect. Like Growing, it releases l's locks for a while.
+func (l *Loader) makeRoomForPiece(size int) {
+	if l.tx.Locks.Held() { // the piece is no key
+		l.leave()
+		defer l.lock()
+	}
+	l.workerLock.Lock()
+	defer l.workerLock.Unlock()
+	l.tx.MakeRoomForPiece(memory.Loader, size)
+}
+
 // TryKey implements rdb.SharedSink.
 func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	if l.dead(m) {
@@ -251,7 +264,7 @@ func (l *Loader) KeyAhead(key []byte) {
 // store reads the value of l's key, whose partition has been locked.
 func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	r.Borrow(l.tx.Keyspace().Space())
-	r.CheckRoom = l.CheckRoom
+	r.CheckRoom, r.Expect = l.CheckRoom, l.expect
 	l.tx.Restore(ageOf(m))
 	ok, err := value.Load(typ, r, l)
 	r.Borrow(nil)

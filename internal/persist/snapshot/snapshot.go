@@ -83,9 +83,10 @@ func (e *Encoder) Elements(dst, _ []byte, el *value.Elements, h *offheap.Heap, r
 }
 
 // Parts implements keyspace.Saver. It runs without locks, so it compresses at once instead of leaving that to Finish.
-func (e *Encoder) Parts(dst []byte, s value.Saving, _ []byte) []byte {
+func (e *Encoder) Parts(dst []byte, s value.Saving, _ []byte, put func([]byte)) []byte {
 	if e.pack != nil {
 		e.pack.Later(false)
+		e.pack.Stream(put)
 		defer e.pack.Later(true)
 	}
 	return s.AppendRDB(dst, e.pack)
@@ -99,19 +100,14 @@ func (e *Encoder) Take(s value.Saving, _ []byte, h *offheap.Heap, n int) (done b
 	return s.TakeRDB(h, n)
 }
 
-// maxSpare is the largest slice, in bytes, that is kept for the next Finish.
-const maxSpare = 1 << 20
-
 // Finish implements keyspace.Saver: it compresses the strings.
-func (e *Encoder) Finish(p []byte) []byte {
-	if e.pack == nil {
-		return p
+func (e *Encoder) Finish(p []byte, put func([]byte)) {
+	if e.pack != nil {
+		e.pack.Stream(put)
+		e.spare = e.pack.Pack(e.spare[:0], p)
+		p = e.spare
 	}
-	out := e.pack.Pack(e.spare[:0], p)
-	if cap(out) <= maxSpare {
-		e.spare = out
-	}
-	return out
+	put(p)
 }
 
 // key appends the part of an RDB entry that precedes the value: metadata, type and key.
@@ -142,10 +138,6 @@ func WriteFunctions(w io.Writer, o Options) error {
 	return out.Finish()
 }
 
-// bufferSize is the size of the write buffer in bytes. It is small because some kernels do not preempt a thread during
-// a write.
-const bufferSize = 64 << 10
-
 // Write writes the snapshot c to w as a complete RDB file, and releases c even on failure. delay, unless nil, is called
 // with the number of keys saved since its last call (rdb-key-save-delay). Data that o.Header.Version cannot hold causes
 // an *rdb.UnsupportedError.
@@ -157,45 +149,18 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 	if err != nil {
 		c.Abort()
 	}
-	// The functions and definitions can be too large to collect in buf. Errors of out are sticky, so a later call
-	// reports them.
-	buf := make([]byte, 0, bufferSize)
+	// Errors of buffered are sticky, so the walk or the last call reports them.
+	buffered := newBuffer(out)
 	for _, code := range o.Functions {
-		_ = out.WriteChunk(rdb.AppendFunction(buf, code, nil))
+		_ = buffered.write(rdb.AppendFunction(nil, code, nil))
 	}
-	if len(o.Definitions) > 0 {
-		_ = out.WriteChunk(o.Definitions)
-	}
+	_ = buffered.write(o.Definitions)
 	for db := range c.Databases() {
 		if n, expires := c.Len(db); n > 0 {
-			buf = rdb.AppendResizeDB(rdb.AppendSelectDB(buf, db), uint64(n), uint64(expires))
+			_ = buffered.write(rdb.AppendResizeDB(rdb.AppendSelectDB(nil, db), uint64(n), uint64(expires)))
 		}
 	}
-	saved := int64(0)
-	werr := c.Walk(func(p []byte) error {
-		for len(p) > bufferSize { // avoid another full copy of a large element
-			buf, p = append(buf, p[:bufferSize]...), p[bufferSize:]
-			if err := out.WriteChunk(buf); err != nil {
-				return err
-			}
-			buf = buf[:0]
-		}
-		buf = append(buf, p...)
-		if delay != nil {
-			now := c.Saved()
-			delay(now - saved)
-			saved = now
-		}
-		if len(buf) < bufferSize {
-			return nil
-		}
-		defer func() { buf = buf[:0] }()
-		return out.WriteChunk(buf)
-	})
-	if err := cmp.Or(err, werr); err != nil {
-		return err
-	}
-	if err := out.WriteChunk(buf); err != nil {
+	if err := cmp.Or(err, buffered.walk(c, delay)); err != nil {
 		return err
 	}
 	return out.Finish()

@@ -242,6 +242,7 @@ func (j *jobs) collect(parts [][]byte) []byte {
 		j.buffer = append(j.buffer, part...)
 	}
 	j.stream.Expect(len(j.buffer))
+	j.stream.ExpectPiece(len(j.buffer))
 	return j.buffer
 }
 

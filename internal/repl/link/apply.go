@@ -140,7 +140,9 @@ func (l *uplink) apply() error {
 		}
 		in.consume(consumed)
 		from, to := l.stream.Arriving()
-		in.expect(d.Keyspace.Space(), from, to)
+		if in.expect(d.Keyspace.Space(), from, to) {
+			l.stream.ExpectPiece(to - from)
+		}
 	}
 }
 

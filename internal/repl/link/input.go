@@ -55,18 +55,21 @@ func (in *input) consume(n int) {
 	}
 }
 
-// expect says that bytes from..to will be a value. If it is large, the input moves to a block.
-func (in *input) expect(space *offheap.Space, from, to int) {
+// expect says that bytes from..to will be a value. If it is large, the input moves to a block. It reports
+// whether that has happened now.
+func (in *input) expect(space *offheap.Space, from, to int) (moved bool) {
 	fitsBlock := from <= offheap.HeadMax // what precedes the value has to fit into the block's head
 	worthIt := to >= streamRead && to >= len(in.bytes)
 	if in.borrowed() || !fitsBlock || !worthIt {
-		return
+		return false
 	}
-	if b, pin, ok := space.BorrowFor(from, to); ok {
+	b, pin, ok := space.BorrowFor(from, to)
+	if ok {
 		in.own = in.bytes[:0]
 		in.bytes = append(b[:0], in.bytes...)
 		in.block = pin
 	}
+	return ok
 }
 
 // leaveBlock releases the block, if there is one, and keeps a copy of rest.

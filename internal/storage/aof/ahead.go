@@ -13,6 +13,8 @@ type reader struct {
 	batches chan *batch // parsed batches, ready to run
 	spare   chan *batch // used batches, ready to be refilled
 	quit    chan struct{}
+	hasRoom chan struct{} // answers a batch.large
+	expect  func(size int)
 	done    sync.WaitGroup
 	blocks  blocks
 
@@ -27,6 +29,9 @@ type batch struct {
 	cmds []parsed
 	err  error // the error or io.EOF that followed the last command
 	off  int64 // the file offset of err
+	// large is the size of the large command that follows the others, or 0. It is read only once they have run, since
+	// the server that wrote several such commands may have had room for only one.
+	large int
 }
 
 // parsed is a command of a batch.
@@ -43,12 +48,14 @@ const (
 )
 
 // readAhead starts to read what s has not read yet. Nobody else may use s until
-// the caller has called stop.
-func readAhead(s *scanner, space *offheap.Space) *reader {
+// the caller has called stop. space and expect are as in LoadOptions.
+func readAhead(s *scanner, space *offheap.Space, expect func(size int)) *reader {
 	r := &reader{
 		batches: make(chan *batch, batchesAhead),
 		spare:   make(chan *batch, batchesAhead+2),
 		quit:    make(chan struct{}),
+		hasRoom: make(chan struct{}, 1),
+		expect:  expect,
 		blocks:  blocks{space: space},
 		now:     &batch{},
 	}
@@ -71,8 +78,11 @@ func (r *reader) read(s *scanner) {
 	b := <-r.spare
 	alive := true
 	s.renew = func(size int) []byte {
+		if size > maxSpare {
+			b.large = size
+		}
 		switch {
-		case len(b.cmds) == 0: // b's buffer holds a partial command that has yet to be copied, so do not reuse it
+		case len(b.cmds) == 0 && b.large == 0: // b's buffer holds a partial command that has yet to be copied
 			b = &batch{}
 		case alive && r.send(b):
 			b = <-r.spare
@@ -107,10 +117,20 @@ func (r *reader) read(s *scanner) {
 	}
 }
 
-// send passes b to the consumer. The scanner must no longer use b's buffer. It returns false if the reader was stopped.
+// send passes b to the consumer, and waits until there is room for b.large. The scanner must no longer use b's buffer.
+// It returns false if the reader was stopped.
 func (r *reader) send(b *batch) bool {
+	waits := b.large > 0
 	select {
 	case r.batches <- b:
+	case <-r.quit:
+		return false
+	}
+	if !waits {
+		return true
+	}
+	select {
+	case <-r.hasRoom:
 		return true
 	case <-r.quit:
 		return false
@@ -127,6 +147,12 @@ func (r *reader) command() (args [][]byte, raw []byte, off int64, err error) {
 	for r.drained() {
 		if r.now.err != nil {
 			return nil, nil, r.now.off, r.now.err
+		}
+		if r.now.large > 0 {
+			if r.expect != nil {
+				r.expect(r.now.large)
+			}
+			r.hasRoom <- struct{}{}
 		}
 		r.spare <- r.now
 		r.now, r.next = <-r.batches, 0

@@ -33,7 +33,7 @@ func TestReadAhead(t *testing.T) {
 		fsys := vfs.OS(t.TempDir())
 		testkit.NoError(t, vfs.WriteFileAtomic(fsys, "f", text, 0o644))
 		f, g := scan(t, fsys), scan(t, fsys)
-		r := readAhead(f, nil)
+		r := readAhead(f, nil, nil)
 		for n := 0; ; n++ {
 			args, raw, off, err := r.command()
 			wantArgs, wantRaw, wantErr := g.next()
@@ -78,7 +78,7 @@ func TestReadAheadLong(t *testing.T) {
 	if renewals > 6 {
 		t.Errorf("%d buffers for a command of %d bytes, want at most 6", renewals, len(text))
 	}
-	r := readAhead(scan(t, fsys), nil)
+	r := readAhead(scan(t, fsys), nil, nil)
 	defer r.stop()
 	for i := range 3 {
 		if got, _, _, err := r.command(); err != nil || i == 1 && len(got) != len(args) {
@@ -97,7 +97,7 @@ func TestReadAheadStop(t *testing.T) {
 	fsys := vfs.OS(t.TempDir())
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "f", text, 0o644))
 	for commands := range 3 {
-		r := readAhead(scan(t, fsys), nil)
+		r := readAhead(scan(t, fsys), nil, nil)
 		for range commands {
 			if _, _, _, err := r.command(); err != nil {
 				t.Fatal(err)

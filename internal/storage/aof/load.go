@@ -46,6 +46,9 @@ type LoadOptions struct {
 	Progress func(done, total int64)
 	// CheckRoom, unless nil, is called as a transaction is collected, for each command. An error ends the load.
 	CheckRoom func() error
+	// Expect, unless nil, is told the size of a large command before that is read. All earlier commands outside its
+	// transaction have run by then.
+	Expect func(size int)
 }
 
 // LoadResult is what was loaded.
@@ -263,7 +266,7 @@ func (l *loader) snapshot(f vfs.File, name string) (int64, error) {
 func (l *loader) run(s *scanner, name string) (good int64, err error) {
 	l.inTxn = false
 	good = s.off
-	r := readAhead(s, l.Space)
+	r := readAhead(s, l.Space, l.Expect)
 	defer r.stop()
 	for {
 		if r.drained() {

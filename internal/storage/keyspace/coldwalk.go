@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -142,7 +143,13 @@ func (c *Snapshot) scanBacklog(p *coldBacklog, records int, put func([]byte)) {
 		if len(own) == 0 || db != selected {
 			own, selected = c.walker.Select(own, db), db
 		}
-		withCopy(stub, stored, func(o value.Object) { own = c.walker.Record(own, o) })
+		if stub.IsString() && len(stored) > codec.MaxLength { // it is not compressed, and too long to copy
+			c.walker.Finish(own, put)
+			own = own[:0]
+			c.saveColdText(stub, stored, put)
+		} else {
+			withCopy(stub, stored, func(o value.Object) { own = c.walker.Record(own, o) })
+		}
 		c.saved.Add(1)
 		return true
 	}
@@ -152,10 +159,19 @@ func (c *Snapshot) scanBacklog(p *coldBacklog, records int, put func([]byte)) {
 		if searching {
 			return more
 		}
-		put(c.walker.Finish(own))
+		c.walker.Finish(own, put)
 		c.saveHandedOff(put)
 		return more && !c.aborted.Load()
 	})
+}
+
+// saveColdText saves the cold string o, whose bytes are text. Its database is selected.
+func (c *Snapshot) saveColdText(o value.Object, text []byte, put func([]byte)) {
+	head, tail, _ := c.writers.Ends(o, -1)
+	put(head)
+	for more := c.textSaver(o.Rec.Key(), text, put); more(); {
+	}
+	put(tail)
 }
 
 func (tr *Tier) unreadable(o value.Object, err error) *UnreadableError {

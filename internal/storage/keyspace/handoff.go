@@ -145,7 +145,7 @@ func (c *Snapshot) saveCompressed(block []byte, put func([]byte)) {
 		for bytes.HasPrefix(block, sameDB) && len(*own) < walkBytes {
 			block = value.ConsumeCompressed(heap, block[size:], save)
 		}
-		put(c.walker.Finish(*own))
+		c.walker.Finish(*own, put)
 		return len(block) > 0
 	})
 }

@@ -129,6 +129,8 @@ type Keyspace struct {
 	Tier *Tier
 	// Reclaim, unless nil, is called by Txn.MakeRoom to free memory. Set it before the keyspace is in use.
 	Reclaim func(t *Txn, c memory.Caller, need int64) (full bool)
+	// FitsPiece, unless nil, is memory.Limiter.FitsPiece. Set it like Reclaim.
+	FitsPiece func(size int64) bool
 	// Relieve is like Reclaim for Txn.BeginUnadmitted, where t has partitions locked. It returns memory.Usage.Strained.
 	Relieve func(t *Txn) (strained bool)
 	// Forecast predicts the hit ratio under other memory limits.

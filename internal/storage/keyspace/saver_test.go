@@ -55,7 +55,7 @@ func (s *rawSaver) Elements(dst, key []byte, e *value.Elements, h *offheap.Heap,
 
 func (*rawSaver) Take(s value.Saving, _ []byte, h *offheap.Heap, n int) bool { return s.TakeRDB(h, n) }
 
-func (*rawSaver) Parts(dst []byte, s value.Saving, key []byte) []byte {
+func (*rawSaver) Parts(dst []byte, s value.Saving, key []byte, _ func([]byte)) []byte {
 	return appendText(appendText(append(dst, 'P'), key), s.AppendRDB(nil, nil))
 }
 
@@ -63,7 +63,7 @@ func (*rawSaver) Text(key, s []byte) func() ([]byte, bool) {
 	return func() ([]byte, bool) { return appendText(appendText([]byte{'P'}, key), s), false }
 }
 
-func (*rawSaver) Finish(p []byte) []byte { return p }
+func (*rawSaver) Finish(p []byte, put func([]byte)) { put(p) }
 
 // canonical is o's value, in the same bytes for all sets with the same members.
 func canonical(o value.Object) string {

@@ -56,16 +56,16 @@ type Saver interface {
 	// them, and typ is the RDB type that Ends returned.
 	Elements(dst, key []byte, e *value.Elements, h *offheap.Heap, refs []offheap.Ref, typ byte) []byte
 	// Take copies about n bytes of the parts of s, the value of key, and reports whether those were
-	// the last. Parts then appends them, and needs no lock.
+	// the last. Parts then appends them, and needs no lock. It may also pass dst and a long element on to put.
 	Take(s value.Saving, key []byte, h *offheap.Heap, n int) (done bool)
-	Parts(dst []byte, s value.Saving, key []byte) []byte
+	Parts(dst []byte, s value.Saving, key []byte, put func([]byte)) []byte
 	// Text encodes s, the long string of key, which goes between the record's Ends. Each call
 	// of next returns a piece that is valid until the next call.
 	Text(key, s []byte) (next func() (p []byte, more bool))
 	// Finish does the work that Record and Elements have deferred until the partition is unlocked. p is
-	// all that they have appended to an empty slice. The result replaces p, and is valid until the
-	// next call. Only the walker's Saver gets this call.
-	Finish(p []byte) []byte
+	// all that they have appended to an empty slice. The result goes to put, in any number of
+	// pieces. Only the walker's Saver gets this call.
+	Finish(p []byte, put func([]byte))
 }
 
 // Snapshot is a point-in-time snapshot of the keyspace, which is read while commands go on changing it.

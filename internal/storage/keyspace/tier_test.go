@@ -262,8 +262,8 @@ func TestHandTakesHotValuesIfThereAreNoOthers(t *testing.T) {
 // listSaver saves strings as lines.
 type listSaver struct{ Saver }
 
-func (listSaver) Select(dst []byte, _ int) []byte { return dst }
-func (listSaver) Finish(p []byte) []byte          { return p }
+func (listSaver) Select(dst []byte, _ int) []byte   { return dst }
+func (listSaver) Finish(p []byte, put func([]byte)) { put(p) }
 
 func (listSaver) Record(dst []byte, o value.Object) []byte {
 	return fmt.Appendf(dst, "%s %x\n", o.Rec.Key(), o.Bytes())

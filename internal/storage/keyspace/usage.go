@@ -81,3 +81,11 @@ func (u *Usage) releaseHeaps() {
 func (t *Txn) MakeRoom(c memory.Caller, need int64) (full bool) {
 	return t.ks.Reclaim != nil && t.ks.Reclaim(t, c, need)
 }
+
+// MakeRoomForPiece is MakeRoom for a caller that is about to read a string of that size, which may become a piece (see
+// package offheap). The server that wrote it had compressed or offloaded enough for that, but this one may not have.
+func (t *Txn) MakeRoomForPiece(c memory.Caller, size int) {
+	t.ks.space.CountPiece(int64(size), 1)
+	defer t.ks.space.CountPiece(int64(size), -1)
+	t.MakeRoom(c, int64(size))
+}

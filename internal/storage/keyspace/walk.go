@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"errors"
 	"slices"
 
 	"sigrun/internal/base/invariant"
@@ -26,6 +27,15 @@ const (
 	walkRecords = 64
 	walkBytes   = 32 << 10
 )
+
+// emptied returns a buffer for the next slice. One that has held a piece (see package offheap) is not kept, since the
+// data leaves room for the copies of only one.
+func emptied(b []byte) []byte {
+	if cap(b) > offheap.PieceUnit {
+		return nil
+	}
+	return b[:0]
+}
 
 // gatherBatch is how many records gather prefetches at a time, and the most buckets that it scans.
 const gatherBatch = 16
@@ -87,8 +97,8 @@ func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
 	}
 	at.turn %= len(at.left)
 	t := &at.left[at.turn]
-	at.own, t.pos = c.slice(c.dbs[at.db], t.partition, t.tb, t.pos, at.own[:0])
-	put(c.walker.Finish(at.own))
+	at.own, t.pos = c.slice(c.dbs[at.db], t.partition, t.tb, t.pos, emptied(at.own))
+	c.walker.Finish(at.own, put)
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
 	c.ks.snapshotProgress.Fire()
@@ -248,12 +258,17 @@ func (c *Snapshot) saveFrozen(put func(p []byte)) {
 func (c *Snapshot) saveText(f *frozen, put func(p []byte)) {
 	defer c.ks.frozenTexts.Add(-1)
 	defer f.pin.Release()
-	next := c.walker.Text(f.key, f.text)
-	c.Pacer.Run(func() bool {
+	c.Pacer.Run(c.textSaver(f.key, f.text, put))
+}
+
+// textSaver returns a function that saves the next piece of the long string of key, and reports whether more follow.
+func (c *Snapshot) textSaver(key, text []byte, put func(p []byte)) func() bool {
+	next := c.walker.Text(key, text)
+	return func() bool {
 		p, more := next()
 		put(p)
 		return more && !c.aborted.Load()
-	})
+	}
 }
 
 // saveElements saves the elements of f.
@@ -263,14 +278,14 @@ func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 	var done bool
 	c.Pacer.Run(func() bool {
 		part := c.lockHome(f)
-		own, pos, done = c.elements(f, part, pos, own[:0])
-		f.buf, others = others[:0], f.buf
+		own, pos, done = c.elements(f, part, pos, emptied(own))
+		f.buf, others = emptied(others), f.buf
 		if done {
 			f.table.Thaw()
 			delete(part.frozen, f.structure)
 		}
 		c.unlock()
-		put(c.walker.Finish(own))
+		c.walker.Finish(own, put)
 		put(others)
 		c.ks.handedOff.Add(-int64(len(others)))
 		c.pause(f, put)
@@ -283,6 +298,7 @@ func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 func (c *Snapshot) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
 	var done bool
+	var withheld int64 // about how many bytes have been taken since the last output
 	c.Pacer.Run(func() bool {
 		part := c.lockHome(f)
 		broken := c.aborted.Load()
@@ -297,13 +313,23 @@ func (c *Snapshot) saveParts(f *frozen, put func(p []byte)) {
 		}
 		c.unlock()
 		if !broken {
-			own = c.walker.Parts(own[:0], f.ordered, f.key)
+			own = c.walker.Parts(emptied(own), f.ordered, f.key, put)
 			put(own)
+			withheld += walkBytes
+			if len(own) > 0 || c.walker.Contiguous() {
+				withheld = 0
+			}
+			if withheld >= offheap.PieceUnit && c.ks.FitsPiece != nil && !c.ks.FitsPiece(withheld) {
+				c.fail(ErrNoRoomForCommand)
+			}
 		}
 		c.pause(f, put)
 		return !done
 	})
 }
+
+// ErrNoRoomForCommand is about the values of modules that only RESTORE can recreate, such as vector sets.
+var ErrNoRoomForCommand = errors.New("the memory limit has no room to write a large value as one command")
 
 // pause runs between two slices of f. If the format allows, it emits what writers have handed over.
 func (c *Snapshot) pause(f *frozen, put func(p []byte)) {

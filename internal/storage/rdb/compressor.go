@@ -14,7 +14,8 @@ type Compressor struct {
 	lzf   lzf.Compressor
 	later bool
 	left  []leftString
-	long  []byte // scratch of LongString
+	long  []byte         // scratch of LongString
+	put   func(p []byte) // see Stream
 }
 
 var packers = sync.Pool{New: func() any { return new(Compressor) }}
@@ -43,13 +44,13 @@ type leftString struct{ head, from, end int }
 // pass that to Pack.
 func (p *Compressor) Later(on bool) { p.later = on }
 
+// Stream makes p pass each long string that it compresses to put, in pieces, instead of appending it. The slice so far
+// goes first, and is then empty again. nil turns that off.
+func (p *Compressor) Stream(put func(p []byte)) { p.put = put }
+
 // Pack appends src to dst, and compresses the strings in it whose compression was deferred. src and dst must not
 // overlap.
 func (p *Compressor) Pack(dst, src []byte) []byte {
-	if need := len(dst) + len(src) + maxHead; need > cap(dst) {
-		// Unlike slices.Grow, make leaves fresh pages untouched, and compression needs few of them.
-		dst = append(make([]byte, 0, max(need, 2*cap(dst))), dst...)
-	}
 	done := 0
 	for _, s := range p.left {
 		invariant.Assert(done <= s.head && s.end <= len(src), "rdb: a string was left in another slice")
@@ -63,9 +64,6 @@ func (p *Compressor) Pack(dst, src []byte) []byte {
 	p.left = p.left[:0]
 	return append(dst, src[done:]...)
 }
-
-// maxHead is the maximum size of a compressed string's header: the encoding byte and two lengths.
-const maxHead = 1 + 9 + 9
 
 // appendString appends s, and tries to compress it now or, if compression is deferred, in Pack.
 func (p *Compressor) appendString(dst, s []byte) []byte {
@@ -87,6 +85,15 @@ func (p *Compressor) appendString(dst, s []byte) []byte {
 // compress appends s as LZF: both lengths, then the bytes. The compressed length isn't known in advance, so it reserves
 // space for the largest possible one, and moves the bytes if less is needed.
 func (p *Compressor) compress(dst, s []byte) ([]byte, bool) {
+	if p.put != nil && len(s) > longPiece {
+		p.put(dst)
+		for long, more := NewLongString(s, p), true; more; {
+			var piece []byte
+			piece, more = long.Next()
+			p.put(piece)
+		}
+		return dst[:0], true
+	}
 	start := len(dst)
 	out := AppendLen(append(dst, encLZF), uint64(len(s)-compressedGain))
 	out = AppendLen(out, uint64(len(s)))

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"math"
 	"slices"
 
 	"sigrun/internal/base/lzf"
@@ -111,12 +112,20 @@ func (r *Reader) borrow(n uint64) []byte {
 		return nil // the payload is too short for the length that it claims
 	}
 	r.block.Release()
+	r.expect(n, 1)
 	b, pin, ok := r.space.Borrow(int(n))
 	if !ok {
 		return nil
 	}
 	r.block = pin
 	return b[:n:n]
+}
+
+// expect calls r.Expect for a string of n bytes that counts weight times, if it is long.
+func (r *Reader) expect(n, weight uint64) {
+	if n >= maxKept && r.Expect != nil {
+		r.Expect(int(min(n*weight, math.MaxInt32)))
+	}
 }
 
 // inflate decompresses the next size bytes, which have to fill out exactly.

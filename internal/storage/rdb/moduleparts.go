@@ -157,6 +157,16 @@ func (m *ModuleReader) Fits(n int) bool { return m.r.Reserve(uint64(n)) == nil }
 // FreeString invalidates the last string. If that was long, its memory can then be used for the value.
 func (m *ModuleReader) FreeString() { m.r.block.Release() }
 
+// Move copies from to to. If from is a part of the last string, that becomes invalid, and a long one never exists
+// twice. m may be nil.
+func (m *ModuleReader) Move(to, from []byte) {
+	if m == nil {
+		copy(to, from)
+		return
+	}
+	m.r.block.Move(to, from)
+}
+
 // expect reads the code of the next part.
 func (m *ModuleReader) expect(want uint64) bool {
 	if m.err != nil || m.unwrapped {

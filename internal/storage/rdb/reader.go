@@ -29,6 +29,8 @@ const (
 type Reader struct {
 	// CheckRoom, unless nil, returns an error if size more bytes do not fit into memory. See Reserve. Reset clears it.
 	CheckRoom func(size int) error
+	// Expect, unless nil, is told the size of a piece (see package offheap) before it is read. Reset clears it.
+	Expect    func(size int)
 	unchecked uint64 // the bytes of Reserve since the last call of CheckRoom
 
 	src    io.Reader // nil if buf holds the whole input

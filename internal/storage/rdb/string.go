@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/base/lzf"
 	"sigrun/internal/base/num"
+	"sigrun/internal/sys/offheap"
 )
 
 // String reads a string in any encoding. The slice is valid until the next call.
@@ -18,9 +19,21 @@ func (r *Reader) String() ([]byte, error) {
 	return p, err
 }
 
-// AppendString appends a string to dst, which keeps its length on error.
+// KeptString is like String, but the slice stays valid while numbers are read. A short string is copied into *buf for
+// that.
+func (r *Reader) KeptString(buf *[]byte) ([]byte, error) {
+	p, err := r.String()
+	if len(p) > len(r.buf) { // it cannot lie in the buffer
+		return p, err
+	}
+	*buf = append((*buf)[:0], p...)
+	return *buf, err
+}
+
+// AppendString appends a name, such as a key, to dst, which keeps its length on error.
 func (r *Reader) AppendString(dst []byte) ([]byte, error) {
 	n, special, err := r.length()
+	r.expect(n, offheap.KeyWeight)
 	switch {
 	case err != nil:
 		return dst, err
@@ -30,7 +43,11 @@ func (r *Reader) AppendString(dst []byte) ([]byte, error) {
 		p, err := r.Bytes(n)
 		return append(dst, p...), err
 	case n == encLZF:
-		size, n, err := r.reserveLZF()
+		size, n, err := r.packedLens()
+		if err == nil {
+			r.expect(n, offheap.KeyWeight)
+			err = r.reserveLZF(size, n)
+		}
 		if err != nil {
 			return dst, err
 		}
@@ -88,21 +105,26 @@ func (r *Reader) packedLens() (size, n uint64, err error) {
 	return size, n, err
 }
 
-// reserveLZF is packedLens followed by Reserve. A size that cannot be true is left for the caller to report as damage.
-func (r *Reader) reserveLZF() (size, n uint64, err error) {
-	if size, n, err = r.packedLens(); err == nil && n/maxExpansion <= size {
-		err = r.Reserve(n)
+// reserveLZF is Reserve for the results of packedLens. A size that cannot be true is left for the caller to report as
+// damage.
+func (r *Reader) reserveLZF(size, n uint64) error {
+	if n/maxExpansion > size {
+		return nil
 	}
-	return size, n, err
+	return r.Reserve(n)
 }
 
 // viewLZF returns a view of an LZF string.
 func (r *Reader) viewLZF() ([]byte, error) {
-	size, n, err := r.reserveLZF()
+	size, n, err := r.packedLens()
 	if err != nil {
 		return nil, err
 	}
-	if b := r.borrow(n); b != nil {
+	b := r.borrow(n) // first, because that may make room
+	if err := r.reserveLZF(size, n); err != nil {
+		return nil, err
+	}
+	if b != nil {
 		return b, r.inflate(b, size)
 	}
 	r.plain, err = r.appendLZF(scratch(r.plain), size, n)

@@ -150,6 +150,13 @@ func (w *Writer) WriteChunk(p []byte) error {
 	return w.err
 }
 
+// Write implements io.Writer.
+func (w *Writer) Write(p []byte) (int, error) {
+	before := w.n
+	err := w.WriteChunk(p)
+	return int(w.n - before), err
+}
+
 // errFinished is what a Writer answers after Finish.
 var errFinished = errors.New("RDB file is finished")
 

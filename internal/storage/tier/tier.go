@@ -66,6 +66,8 @@ type Options struct {
 	TableGrew, ReadsGrew func(bytes int64)
 	// ReadTook receives the duration of each successful read for a Batch.
 	ReadTook func(elapsed time.Duration)
+	// Counted reports that the Store has n more values of that length, or fewer if n is negative.
+	Counted func(length int64, n int)
 	// Affordable lowers Limits.ReadMemory while the process has less to spare.
 	Affordable func(wanted int64) int64
 }
@@ -279,6 +281,9 @@ func (s *Store) Delete(t Handle) {
 func (s *Store) count(t Handle, n int64) {
 	s.Stats.Values.Add(n)
 	s.Stats.LiveBytes.Add(n * s.footprint(t))
+	if s.opt.Counted != nil {
+		s.opt.Counted(int64(t.Length), int(n))
+	}
 }
 
 // closeTimeout is how long Close waits for a disk that may hang.

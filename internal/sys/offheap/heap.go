@@ -97,7 +97,9 @@ func (h *Heap) Alloc(n int, p Purpose) Ref { return h.alloc(n, p, MaxSlab) }
 // MaxSlab, or maxClass for a string.
 func (h *Heap) alloc(n int, p Purpose, inSlab int) Ref {
 	if n > inSlab {
-		return h.allocLarge(n, p)
+		r := h.allocLarge(n, p)
+		h.markPiece(r, p)
+		return r
 	}
 	if n == 0 {
 		n = 1
@@ -177,6 +179,7 @@ func (h *Heap) Free(r Ref, p Purpose) {
 	}
 	i := h.space.spanOf(r)
 	sp := h.space.span(i)
+	h.space.unmarkPiece(sp)
 	if sp.pinnable {
 		h.freePinnable(i, p)
 		return

@@ -272,19 +272,35 @@ func (h *Heap) Writable(r Ref, n int) Ref {
 // back its old pages as it goes, so that it can grow although a second copy would not fit.
 func (h *Heap) MoveString(r Ref, n, size int) Ref {
 	s, next := h.space, h.AllocString(size)
-	from, to := s.Bytes(r, n), s.Bytes(next, n)
 	if h.movesInPieces(r, n) {
-		sp := s.span(s.spanOf(r))
-		for page := uint32(r >> refsPage); len(from) > chunkSize; page += chunkPages {
-			copy(to, from[:chunkSize])
-			from, to = from[chunkSize:], to[chunkSize:]
-			s.advise(releasePages, page, chunkPages)
-		}
-		sp.moved = true
+		s.move(s.Bytes(next, n), s.Bytes(r, n), s.spanOf(r))
+	} else {
+		copy(s.Bytes(next, n), s.Bytes(r, n))
 	}
-	copy(to, from)
 	h.Free(r, Values)
 	return next
+}
+
+// Move copies from to to. If from lies in the block of p, which has no other user, it gives its pages back as it goes.
+// The whole block is undefined afterwards.
+func (p Pin) Move(to, from []byte) {
+	if i, _ := p.space.pinnable(from); i != 0 && i == p.span {
+		p.space.move(to, from, i)
+	} else {
+		copy(to, from)
+	}
+}
+
+// move copies from, which lies in span i, and releases the pages of that span that it has passed.
+func (s *Space) move(to, from []byte, i uint32) {
+	offset, _ := s.Offset(from)
+	for page := uint32(offset >> pageShift); len(from) > chunkSize; page += chunkPages {
+		copy(to, from[:chunkSize])
+		from, to = from[chunkSize:], to[chunkSize:]
+		s.advise(releasePages, page, chunkPages)
+		s.span(i).moved = true
+	}
+	copy(to, from)
 }
 
 // MoveCost returns how many more bytes MoveString needs at its peak.

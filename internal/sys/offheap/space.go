@@ -53,6 +53,7 @@ type Space struct {
 	shared sharedHeaps
 	ahead  ahead
 	pins   pins
+	pieces pieces
 
 	inUse atomic.Int64  // bytes of slab and large spans
 	grown atomic.Int64  // see Grown

@@ -26,8 +26,8 @@ type span struct {
 	used     uint16 // slab: blocks in use
 	heap     uint16 // slab and large: the heap that allocated it
 	blocks   uint16 // slab: capacity in blocks
-	moved    bool   // large span: Heap.MoveString has returned its pages to the system
-	_        [1]byte
+	moved    bool   // large span: Space.move has returned its pages to the system
+	weight   uint8  // large span: how many times the block counts as a piece; see pieces.go
 }
 
 // list is a doubly linked list of spans.

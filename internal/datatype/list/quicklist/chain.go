@@ -83,7 +83,7 @@ func (c chain) adopt(pack offheap.Ref) {
 // insertPlain inserts b as a plain node after prev, or at the head if prev is 0. The caller must update the index. The
 // block of a plain node never changes, so replies may pin it.
 func (c chain) insertPlain(prev offheap.Ref, b []byte) offheap.Ref {
-	r := c.newNode(c.h.Clone(b))
+	r := c.newNode(c.h.CloneElement(b))
 	c.node(r).setPlain(len(b))
 	c.link(prev, r)
 	c.root.count++
@@ -95,7 +95,7 @@ func (c chain) replacePlain(r offheap.Ref, b []byte) {
 	n := c.node(r)
 	was := *n
 	c.count(n, -1)
-	n.setBlock(c.h.Clone(b))
+	n.setBlock(c.h.CloneElement(b))
 	n.setPlain(len(b))
 	n.setState(nodecodec.Used)
 	c.count(n, 1)

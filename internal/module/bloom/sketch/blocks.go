@@ -45,6 +45,15 @@ func view[T any](s Sketch, b block) []T {
 	return unsafe.Slice((*T)(s.Heap.Ptr(b.ref)), b.len)
 }
 
+// alloc returns a block in h for s or a copy of it. The arrays of a top-K list are pieces (see package offheap),
+// because a file has its buckets before what is needed to create it.
+func (s Sketch) alloc(h *offheap.Heap, size int) offheap.Ref {
+	if s.header().typ == TypeTopK {
+		return h.Alloc(size, offheap.Values)
+	}
+	return h.AllocArray(size)
+}
+
 // resize gives b n elements and returns them. New ones are zero. A block grows by at least a quarter.
 func resize[T any](s Sketch, b *block, n int) []T {
 	old := *b
@@ -57,7 +66,7 @@ func resize[T any](s Sketch, b *block, n int) []T {
 	width := int(unsafe.Sizeof(element))
 	if old.ref == 0 || n*width > s.Heap.Size(old.ref) {
 		room := max(n, old.len+old.len/4)
-		b.ref = s.Heap.Alloc(room*width, offheap.Values)
+		b.ref = s.alloc(s.Heap, room*width)
 		s.header().outside += s.Heap.Size(b.ref)
 		copy(view[T](s, *b), view[T](s, old))
 		s.release(&block{ref: old.ref})
@@ -137,7 +146,7 @@ func (s Sketch) eachBlock(visit func(*block)) {
 func (s Sketch) Copy(h *offheap.Heap) offheap.Ref {
 	clone := func(from offheap.Ref) offheap.Ref {
 		size := h.Size(from)
-		to := h.Alloc(size, offheap.Values)
+		to := s.alloc(h, size)
 		copy(h.Space().Bytes(to, size), h.Space().Bytes(from, size))
 		return to
 	}

@@ -81,6 +81,7 @@ func (d Doc) Effort() int { return 1 + d.linkedBytes()/splitSize*nodeEffort }
 func (d Doc) FreeSome(n int) (done bool) {
 	done = freeLinks(d.Heap, d.rootLink(), &n)
 	if done {
+		d.Heap.ResizePiece(d.linkedBytes(), 0)
 		d.Heap.Free(d.Ref, offheap.Values)
 	}
 	return done
@@ -111,6 +112,7 @@ func (d Doc) Copy(h *offheap.Heap) offheap.Ref {
 		linked := copyLinks(h, c.rootLink())
 		le.PutUint64(header[atLinked:], uint64(linked))
 		header[atFrozen] = 0
+		h.ResizePiece(0, linked)
 	}
 	return c.Ref
 }

@@ -16,6 +16,7 @@ type Editor struct {
 	space    *offheap.Space
 	snapshot *Snapshot // nil unless Doc is frozen
 	linked   int       // bytes in all blocks but the first
+	counted  int       // linked before the edit; a document is loaded whole, and so is a piece of that size
 	// scratch holds the new items of an edit. It only grows until the edit ends, so views of it stay valid that long.
 	scratch []byte
 }
@@ -24,6 +25,7 @@ type Editor struct {
 func (e *Editor) Open(d Doc) {
 	e.reset(d)
 	e.linked = d.linkedBytes()
+	e.counted = e.linked
 	if h := d.header(); h != nil && h[atFrozen] != 0 {
 		e.snapshot = d.Heap.Saving(d.Heap.Ptr(d.Ref)).(*Snapshot)
 	}
@@ -40,7 +42,7 @@ func (e *Editor) reset(d Doc) {
 	e.Doc = d
 	e.space = d.Heap.Space()
 	e.snapshot = nil
-	e.linked = 0
+	e.linked, e.counted = 0, 0
 }
 
 // edit replaces the value at p by what f returns for it.
@@ -73,6 +75,8 @@ func (e *Editor) rewrite(v Value, p Place, f func(Value) Value) Value {
 // commit ends an edit by storing its new root.
 func (e *Editor) commit(root Value) {
 	d := &e.Doc
+	d.Heap.ResizePiece(e.counted, e.linked)
+	e.counted = e.linked
 	switch {
 	case e.linked == 0:
 		e.setFirstBlock(root.item)
