@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"sigrun/internal/config"
@@ -115,10 +114,9 @@ func (s *diskState) checkOtherAOFs() error {
 		for _, f := range files {
 			other := s.cfg
 			other.Dir, other.Name = folder, aof.NameOf(f.Name())
-			isAOF := aof.IsPart(f.Name()) || strings.HasSuffix(f.Name(), ".aof")
 			// To restore a snapshot, people rename the AOF's folder. Its files keep their name then.
 			isSetAside := s.snapshot.hasData && (other.Name == s.cfg.Name || !f.ModTime().After(s.snapshotWritten))
-			if isAOF && !isSetAside && holdsData(s.FS, folder, f) && !isInUse(other) {
+			if aof.IsLoadable(f.Name()) && !isSetAside && holdsData(s.FS, folder, f) && !isInUse(other) {
 				return s.refuse("there is no AOF named %s in %s, but %s has data. To load it, correct appenddirname "+
 					"and appendfilename. To start without it, move it out of %s, or use another dir.",
 					s.cfg.Name, s.cfg.Dir, filepath.Join(folder, f.Name()), dir)

@@ -3,6 +3,7 @@ package persist
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -140,6 +141,32 @@ func TestAOFUnderAnotherName(t *testing.T) {
 		refused(t, mem, "/appendonlydir/appendonly.aof.1.base.rdb has data", renamed...)
 		opened(t, mem, 10, withAOF...)
 		opened(t, mem, 0, renamed...) // beside a running server
+	}
+}
+
+// TestStartAfterUnfinishedFirstRewrite starts on what a kill leaves soon after CONFIG SET appendonly yes.
+func TestStartAfterUnfinishedFirstRewrite(t *testing.T) {
+	const base, incr = "/appendonlydir/temp-rewriteaof-bg-appendonly.aof", "/appendonlydir/temp-appendonly.aof.incr"
+	for saved, want := range map[int][]string{0: {incr + ".kept", base + ".kept"}, 3: {incr + ".kept"}} {
+		mem := vfs.NewMem()
+		if saved > 0 {
+			put(t, mem, snapshotOf(t, saved))
+		}
+		whole := snapshotOf(t, 1000)
+		testkit.NoError(t, errors.Join(
+			mem.MkdirAll("/appendonlydir", 0o700),
+			vfs.WriteFileAtomic(mem, base, whole[:len(whole)/2], 0o600),
+			vfs.WriteFileAtomic(mem, incr, []byte("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n"), 0o600),
+		))
+		r := opened(t, dated{mem, time.Unix(1, 0), time.Unix(2, 0)}, saved, withAOF...)
+		if left, _ := vfs.Glob(mem, "/appendonlydir/temp-*"); !slices.Equal(left, want) {
+			t.Errorf("with %d saved keys, the files %q are left, want %q", saved, left, want)
+		}
+		if !r.logged("before its first AOF rewrite had ended") {
+			t.Errorf("the log does not say that writes may be missing: %q", r.log)
+		}
+		testkit.NoError(t, r.Close())
+		opened(t, mem, saved, withAOF...)
 	}
 }
 

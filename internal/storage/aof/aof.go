@@ -61,6 +61,7 @@ var (
 // The prefixes and suffixes of the AOF's file names.
 const (
 	tempPrefix     = "temp-"
+	tempBasePrefix = tempPrefix + "rewriteaof-"
 	manifestSuffix = ".manifest"
 	baseSuffix     = ".base"
 	incrSuffix     = ".incr"
@@ -90,7 +91,7 @@ func (c *Config) OldPath() string { return filepath.Join(filepath.Dir(filepath.C
 
 func (c *Config) manifestName() string     { return c.Name + manifestSuffix }
 func (c *Config) tempManifestName() string { return tempPrefix + c.Name + manifestSuffix }
-func (c *Config) tempBaseName() string     { return tempPrefix + "rewriteaof-bg-" + c.Name }
+func (c *Config) tempBaseName() string     { return tempBasePrefix + "bg-" + c.Name }
 func (c *Config) tempIncrName() string     { return tempPrefix + c.Name + incrSuffix }
 
 // MakeDir creates the directory if it is missing, durably. It logs its error.

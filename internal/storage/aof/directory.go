@@ -34,6 +34,12 @@ func IsPart(file string) bool {
 	return NameOf(file) != file && !strings.HasSuffix(file, manifestSuffix)
 }
 
+// IsLoadable reports whether file is named like a part of an AOF, or like an AOF in one file. The base that a rewrite
+// is writing has such a name too, but may end anywhere.
+func IsLoadable(file string) bool {
+	return IsPart(file) || strings.HasSuffix(file, aofSuffix) && !strings.HasPrefix(file, tempBasePrefix)
+}
+
 // ManifestPath is where the manifest is.
 func (c *Config) ManifestPath() string { return c.path(c.manifestName()) }
 
@@ -63,6 +69,36 @@ func (c *Config) AdoptFirstBase(m *Manifest, file string) bool {
 	}
 	*m = *with
 	return true
+}
+
+// sweep removes what a rewrite left behind when the process died. It logs its error.
+func (w *Writer) sweep(loaded LoadResult) error {
+	if w.manifest.Empty() {
+		if err := w.keepFirstRewrite(loaded.Found); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{w.tempBaseName(), w.tempIncrName(), w.tempManifestName()} {
+		_ = w.FS.Remove(w.path(name)) // usually the file does not exist
+	}
+	return nil
+}
+
+// keepFirstRewrite is for a start that has found no AOF. If a process has died while it switched the AOF on, its files
+// cannot be loaded, but they are the only trace of the writes since the last snapshot. The base is kept only if there
+// is no snapshot, since the disk may have no room for it beside the new one. keepFirstRewrite logs its error.
+func (c *Config) keepFirstRewrite(hasSnapshot bool) error {
+	if !vfs.Exists(c.FS, c.path(c.tempIncrName())) {
+		return nil
+	}
+	c.Logf(logs.Warning, "The previous server stopped before its first AOF rewrite had ended. "+
+		"Its incomplete files can't be loaded, so any writes that no snapshot has are missing.")
+	if !hasSnapshot {
+		if err := c.renameToBackup(c.tempBaseName()); err != nil {
+			return err
+		}
+	}
+	return c.renameToBackup(c.tempIncrName())
 }
 
 // renameToBackup moves the named file to a backup name, unless it is missing or empty. Call it before replacing or

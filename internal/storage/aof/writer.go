@@ -396,7 +396,9 @@ func (w *Writer) Start(loaded LoadResult, rdb bool, writeBase func(io.Writer) er
 	if err := w.MakeDir(); err != nil {
 		return err
 	}
-	w.sweep()
+	if err := w.sweep(loaded); err != nil {
+		return err
+	}
 	m := w.manifest.clone()
 	if m.Empty() {
 		name := m.addBase(w.Name, rdb)
@@ -475,13 +477,6 @@ func (w *Writer) Adopt(c Config, m *Manifest) {
 		w.abandon()
 		w.Config, w.manifest = c, m
 		w.noteManifest()
-	}
-}
-
-// sweep removes what a rewrite left behind when the process died.
-func (w *Writer) sweep() {
-	for _, name := range []string{w.tempBaseName(), w.tempIncrName(), w.tempManifestName()} {
-		_ = w.FS.Remove(w.path(name)) // usually the file does not exist
 	}
 }
 
