@@ -84,6 +84,8 @@ type Env struct {
 
 	// Memory returns the server's current memory usage. It can be called on any goroutine.
 	Memory func() memory.Usage
+	// FitsLoad is memory.Limiter.FitsLoad. It can be called on any goroutine.
+	FitsLoad func(size int64) bool
 	// Account adds to used_memory what the module holds on the Go heap. bytes is the change, and may be negative. It
 	// can be called on any goroutine.
 	Account func(bytes int64)

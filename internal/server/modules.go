@@ -87,9 +87,10 @@ func (ms *modules) close() {
 func (s *Server) moduleEnv() *module.Env {
 	return &module.Env{
 		Config: s.opt.Config, Keyspace: s.ks, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf, Panics: s.panics,
-		Memory:  s.pool.Usage,
-		Account: s.host.Meter.AddModules,
-		State:   func() state.Bits { return s.engine.State.Load() },
+		Memory:   s.pool.Usage,
+		FitsLoad: s.limiter.FitsLoad,
+		Account:  s.host.Meter.AddModules,
+		State:    func() state.Bits { return s.engine.State.Load() },
 		ClientLogf: func(level logs.Level, format string,
 			args ...any) {
 			s.engine.ClientLog.Logf(level, format, args...)

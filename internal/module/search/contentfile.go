@@ -1,7 +1,6 @@
 package search
 
 import (
-	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,6 +13,8 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/memory"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
@@ -45,6 +46,7 @@ const contentMagic = "SIGRUN-SEARCH-7\n"
 var (
 	le           = binary.LittleEndian
 	errDamaged   = errors.New("it is damaged, or from another version")
+	errNoRoom    = errors.New("it does not fit into the memory limit")
 	errCancelled = errors.New("the save was cancelled")
 )
 
@@ -164,42 +166,64 @@ func (c *contentFile) loadFrom(f vfs.File, indexes []*Index) error {
 	if err != nil {
 		return err
 	}
-	c.makeRoom(size)
+	loaded := map[*Index]*index.Index{}
 	for _, ix := range indexes {
 		at, ok := offsets[identity(ix.db, ix.Signature())]
-		if ok && ix.Stats.LastID == 0 {
-			err = errors.Join(err, c.loadIndex(ix, io.NewSectionReader(f, at, size-at)))
+		if !ok || ix.Stats.LastID != 0 {
+			continue
 		}
+		if content, failure := c.read(ix.Schema(), io.NewSectionReader(f, at, size-at)); failure != nil {
+			err = errors.Join(err, failure)
+		} else {
+			loaded[ix] = content
+		}
+	}
+	if len(loaded) > 0 {
+		c.install(loaded)
 	}
 	return err
 }
 
-// makeRoom has values compressed or offloaded for content of that size, which is loaded in one go.
-func (c *contentFile) makeRoom(size int64) {
-	ks := c.service.Keyspace
-	workerLock := ks.NewWorkerLock()
-	defer ks.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	ks.NewTxn(workerLock, nil).MakeRoom(memory.Loader, size)
+// read returns saved content, and makes room for it piece by piece: the size of the file says little about the memory
+// that it takes. Making room needs a worker lock, so nobody else may know the content and wait for its lock meanwhile.
+func (c *contentFile) read(def *schema.Schema, saved *io.SectionReader) (*index.Index, error) {
+	s := c.service
+	workerLock := s.Keyspace.NewWorkerLock()
+	defer s.Keyspace.DropWorkerLock(workerLock)
+	t := s.Keyspace.NewTxn(workerLock, nil)
+
+	content := s.newContent(def)
+	err := content.Load(saved, saved.Size(), func(need int64) error {
+		workerLock.Lock()
+		t.MakeRoom(memory.Loader, need)
+		workerLock.Unlock()
+		if !s.FitsLoad(need) {
+			return errNoRoom
+		}
+		return nil
+	})
+	if err == nil {
+		return content, nil
+	}
+	broken := s.wrap(content)
+	for !broken.freeSlice() { // the rebuild needs this memory at once
+	}
+	s.Account(-DefinitionBytes(def))
+	return nil, err
 }
 
-// loadIndex fills an empty index, or leaves it empty.
-func (c *contentFile) loadIndex(ix *Index, saved *io.SectionReader) error {
-	err := ix.Load(bufio.NewReaderSize(saved, 256<<10), saved.Size())
-	if err == nil {
-		return nil
-	}
+// install gives empty indexes their loaded content.
+func (c *contentFile) install(loaded map[*Index]*index.Index) {
 	c.mu.Lock() // a save reads ix.Index without a worker lock
 	defer c.mu.Unlock()
 	s := c.service
-	broken := s.wrap(ix.Index)
 	s.Keyspace.StopTheWorld(func(*keyspace.Txn) {
-		ix.Index = s.newContent(ix.Schema())
+		for ix, content := range loaded {
+			s.background.discard(s.wrap(ix.Index))
+			ix.Index = content
+		}
 		s.Catalog.list()
 	})
-	s.background.discard(broken)
-	return err
 }
 
 const (

@@ -10,7 +10,8 @@ import (
 //
 //   - A backfill stays below maxmemory. A full cache has nothing free, so there it may evict a small share.
 //   - A write may go as far beyond maxmemory as any command. Eviction then follows.
-//   - A load may go a little beyond it, so that a full cache gets its indexes back.
+//   - A load may go a little beyond it, so that a full cache gets its indexes back. It also stops where the
+//     load of the keys would, at the limit of the process.
 //
 // If a document does not fit, a backfill halts, a write defers the document, and queries report that the index is
 // incomplete. A document above ordinaryLimit may not fit for a long time, so a backfill or a load defers it too, and

@@ -82,6 +82,9 @@ func (r *rebuilder) putAll(db int) {
 	for done := 0.0; done < 1; {
 		workerLock.Lock()
 		t.MakeRoom(memory.Loader, 0) // the load has filled the server with plain values, where the index used to be
+		for len(r.building) > 0 && !r.service.FitsLoad(0) {
+			r.giveUp()
+		}
 		r.selectDB(t, db)
 		done = pass.Next(t, func(o value.Object) {
 			covering = r.prefixes.appendCovering(covering[:0], db, o.Rec.Key())
@@ -96,16 +99,14 @@ func (r *rebuilder) putAll(db int) {
 	}
 }
 
-// put indexes a document. As long as memory is short, it gives up on the index that has grown most, so that one
-// oversized index does not starve the others.
+// put indexes a document, and gives up on indexes for as long as it does not fit.
 func (r *rebuilder) put(ix *Index, o value.Object, now clock.UnixMilli) {
 	for r.isBuilding(ix) {
 		m := r.service.Memory()
 		if _, done := ix.lockAndTryPut(o, now, m.loadLimit(), m); done {
 			return
 		}
-		candidates := slices.Collect(maps.Keys(r.building))
-		r.giveUp(slices.MaxFunc(candidates, r.byGrowth))
+		r.giveUp()
 	}
 }
 
@@ -118,8 +119,10 @@ func (r *rebuilder) byGrowth(x, y *Index) int {
 	return cmp.Compare(x.Heap.Used()-r.building[x], y.Heap.Used()-r.building[y])
 }
 
-// giveUp empties an index that has exceeded maxmemory, and starts a backfill, which halts below maxmemory.
-func (r *rebuilder) giveUp(ix *Index) {
+// giveUp empties the index that has grown most, so that one oversized index does not starve the others. It starts a
+// backfill, which halts below maxmemory.
+func (r *rebuilder) giveUp() {
+	ix := slices.MaxFunc(slices.Collect(maps.Keys(r.building)), r.byGrowth)
 	r.service.Logf(logs.Warning, "Search index %q does not fit into maxmemory, "+
 		"so it is incomplete. Raise maxmemory to index the rest.",
 		ix.Schema().Name)

@@ -43,6 +43,8 @@ type Options struct {
 	Panics   *contain.Panics // nil if every panic ends the process
 	// Memory measures the server, on any goroutine. nil stands for a server without a limit.
 	Memory func() Memory
+	// FitsLoad is memory.Limiter.FitsLoad. nil stands for a server without a limit.
+	FitsLoad func(size int64) bool
 	// Account is told, on any goroutine, by how many resident bytes the definitions, dictionaries and cursors have
 	// grown or shrunk. It may be nil.
 	Account func(bytes int64)
@@ -76,6 +78,9 @@ type Service struct {
 func New(o Options) *Service {
 	if o.Memory == nil {
 		o.Memory = func() Memory { return Memory{} }
+	}
+	if o.FitsLoad == nil {
+		o.FitsLoad = func(int64) bool { return true }
 	}
 	if o.Account == nil {
 		o.Account = func(int64) {}

@@ -97,7 +97,7 @@ func (s *saver) release(d Doc, f *schema.Field) knn.Handle {
 	return handle
 }
 
-// saveSliceBytes is about how much is saved under one lock.
+// saveSliceBytes is about how much is saved under one lock, and loaded between two requests for room.
 const saveSliceBytes = 64 << 10
 
 // pair appends two length-prefixed strings and reports whether the buffer has reached saveSliceBytes.
@@ -216,14 +216,37 @@ func (l *loader) pair() bool {
 // Load fills a new index with what Save wrote for the same signature. The caller verifies a
 // checksum first. size bounds what r has, in bytes. After an error the index may only be freed.
 // The caller holds no lock.
-func (x *Index) Load(r *bufio.Reader, size int64) (err error) {
+//
+// Before it reads need more bytes, Load accounts for what it has stored, and calls makeRoom with the index locked. An
+// error from that ends the load. makeRoom may be nil.
+func (x *Index) Load(r io.Reader, size int64, makeRoom func(need int64) error) (err error) {
 	x.Lock()
 	defer x.Unlock()
-	if !x.Health.change(func() { err = (&loader{r: r, size: size}).fill(x) }) {
+	if makeRoom != nil {
+		r = roomMaker{r, x, makeRoom}
+	}
+	l := &loader{r: bufio.NewReaderSize(r, saveSliceBytes), size: size}
+	if !x.Health.change(func() { err = l.fill(x) }) {
 		err = errPanicked
 	}
 	x.freeing = err != nil
 	return err
+}
+
+// roomMaker is the input of a Load that has to make room.
+type roomMaker struct {
+	r        io.Reader
+	x        *Index
+	makeRoom func(need int64) error
+}
+
+// Read implements io.Reader.
+func (m roomMaker) Read(p []byte) (int, error) {
+	m.x.Metrics.update(m.x)
+	if err := m.makeRoom(int64(len(p))); err != nil {
+		return 0, err
+	}
+	return m.r.Read(p)
 }
 
 func (l *loader) fill(x *Index) error {
@@ -234,6 +257,7 @@ func (l *loader) fill(x *Index) error {
 	for i, p := range x.Fields {
 		if p.Vectors != nil && l.err == nil {
 			p.Vectors.Free()
+			p.Vectors = nil // the metrics are updated during the load
 			options := vectorOptions(x, x.schema.Fields[i])
 			p.Vectors, l.err = knn.Load(x.Heap, options, l.r)
 		}

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"bufio"
 	"bytes"
 	"testing"
 
@@ -25,7 +24,7 @@ func TestLoadChecksAnIDBeforeTheMapGrows(t *testing.T) {
 		f := newFixture(t, definition)
 		f.Unlock()
 		defer f.Lock()
-		err = f.Load(bufio.NewReader(bytes.NewReader(content)), int64(len(content)))
+		err = f.Load(bytes.NewReader(content), int64(len(content)), nil)
 		return len(f.Docs.byID.top) > 0, err
 	}
 	if mapGrew, err := load(1); err != nil || !mapGrew {

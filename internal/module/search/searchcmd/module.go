@@ -57,6 +57,7 @@ func start(env *module.Env) *module.Instance {
 		Logf:     env.Logf,
 		Panics:   env.Panics,
 		Memory:   func() search.Memory { return search.Memory{Usage: env.Memory()} },
+		FitsLoad: env.FitsLoad,
 		Account:  env.Account,
 		Slice:    search.DefaultSlice,
 

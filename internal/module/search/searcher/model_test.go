@@ -1,7 +1,6 @@
 package searcher
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"fmt"
@@ -148,11 +147,11 @@ func (m *model) restart() {
 		m.docs = before
 	}
 	size := int64(file.Len())
-	if m.index.Load(bufio.NewReader(bytes.NewReader(file.Bytes()[:m.intN(file.Len())])), size) == nil {
+	if m.index.Load(bytes.NewReader(file.Bytes()[:m.intN(file.Len())]), size, nil) == nil {
 		m.Fatal("a part of the content was taken for all of it")
 	}
 	m.renew()
-	testkit.NoError(m, m.index.Load(bufio.NewReader(&file), size))
+	testkit.NoError(m, m.index.Load(&file, size, nil))
 	m.index.BeginReconcile()
 	for _, k := range slices.Sorted(maps.Keys(m.docs)) {
 		m.put(k)
