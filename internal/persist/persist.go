@@ -122,6 +122,9 @@ func (m *Manager) Info() Info {
 	return i
 }
 
+// EvictedAtStart returns how many keys of its snapshot a cache has evicted during Open.
+func (m *Manager) EvictedAtStart() uint64 { return uint64(m.loader.evictedKeys.Load()) }
+
 // ResetCounts resets the statistics for CONFIG RESETSTAT.
 func (m *Manager) ResetCounts() {
 	m.AOF.ResetCounts()

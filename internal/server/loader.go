@@ -56,6 +56,8 @@ func (s *Server) loadFiles() error {
 	if err != nil {
 		return err
 	}
+	// evicted_keys adds up the counts of the workers, and the load is none of them.
+	s.housekeeper.background.Do(func(t *keyspace.Txn) { t.Stats.Evicted += s.persist.EvictedAtStart() })
 	// Compile the function libraries, so that INFO can count them. rename-command may make this fail.
 	_ = r.Apply([][]byte{[]byte("FUNCTION"), []byte("LIST")})
 	s.repl.Restore()

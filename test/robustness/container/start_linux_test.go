@@ -278,5 +278,17 @@ func hashFiles(t testing.TB, dir string) map[string]string {
 	return hashes
 }
 
-// evictionAtStart checks that a cache keeps what fits of a snapshot.
-func evictionAtStart(tr *trial) { tr.start(rdb.writeTooMuch(tr).settings...).expectWellUsed() }
+// evictionAtStart checks that a cache keeps what fits of a snapshot, and counts the rest.
+func evictionAtStart(tr *trial) {
+	var saved int
+	data := rdb.write(tr, func(s *server) {
+		s.add(tr.tooMuch(), valueSize)
+		saved = s.count()
+	})
+	s := tr.start(data.settings...)
+	s.expectWellUsed()
+	// The cache may still be evicting, which can only raise the sum.
+	if left, evicted := s.count(), s.Number("evicted_keys"); left+evicted < saved {
+		tr.Errorf("%d of %d keys are left, but evicted_keys is %d", left, saved, evicted)
+	}
+}
