@@ -139,7 +139,7 @@ func (g *Graph) Block(id ID) []byte {
 
 func (g *Graph) alloc(n int) offheap.Ref {
 	g.Header.bytes += int64(offheap.RoundUp(n))
-	return g.Heap.Alloc(n, offheap.Values)
+	return g.Heap.AllocArray(n)
 }
 
 // mix hashes an integer with the finalizer of SplitMix64.

@@ -34,10 +34,10 @@ func (s *Space) WatchPieces(changed func(largest int64)) {
 
 // CountPiece counts n more pieces of that size, or fewer if n is negative. It is for pieces that are no single block.
 func (s *Space) CountPiece(size int64, n int) {
-	if size < PieceUnit {
+	size = roundPiece(size)
+	if size == 0 {
 		return
 	}
-	size = (size + PieceUnit/2) / PieceUnit * PieceUnit
 	p := &s.pieces
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,9 +59,16 @@ func (s *Space) CountPiece(size int64, n int) {
 	p.largest = largest
 }
 
+func roundPiece(size int64) int64 {
+	if size < PieceUnit {
+		return 0
+	}
+	return (size + PieceUnit/2) / PieceUnit * PieceUnit
+}
+
 // ResizePiece is CountPiece for a piece in h that grows or shrinks, from 0 if it is new and to 0 if it is freed.
 func (h *Heap) ResizePiece(from, to int) {
-	if max(from, to) >= PieceUnit && !h.private() {
+	if roundPiece(int64(from)) != roundPiece(int64(to)) && !h.private() {
 		h.space.CountPiece(int64(to), 1)
 		h.space.CountPiece(int64(from), -1)
 	}

@@ -46,7 +46,7 @@ func (a *array[T]) allocate(h *offheap.Heap) {
 	}
 	var element T
 	size := int(unsafe.Sizeof(element))
-	a.ref = h.Alloc(room*size, offheap.Values)
+	a.ref = h.AllocArray(room * size)
 	a.cap = h.Size(a.ref) / size
 }
 
