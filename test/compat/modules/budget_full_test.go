@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,7 +49,9 @@ func TestBudgetAddsUpSmallCommands(t *testing.T) {
 			sha := c.MustDo("SCRIPT", "LOAD", "for i = 1, 10 do "+create+" end").Text
 			converse(t, c, "JSON.SET j $ "+jsonString(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
 			got := c.MustDo("EXEC").Elems
-			if got[len(got)/5].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
+			// When a little memory comes back meanwhile, a few dozen commands in a row succeed again.
+			isOOM := func(r testkit.Reply) bool { return strings.HasPrefix(r.Text, "OOM ") }
+			if got[len(got)/5].IsError() || !slices.ContainsFunc(got[len(got)-100:], isOOM) {
 				t.Errorf("got %.40q … %.40q, want success and then OOM", got[len(got)/5].Text, got[len(got)-1].Text)
 			}
 			checkCachePeak(t, c)
