@@ -92,7 +92,7 @@ func appendNode(dst, b []byte, plain bool, p *rdb.Compressor) []byte {
 	if plain {
 		form = rdbPlain
 	}
-	return rdb.AppendString(rdb.AppendLen(dst, form), b, p)
+	return rdb.AppendElement(rdb.AppendLen(dst, form), b, p)
 }
 
 // perCommand is the maximum number of elements per RPUSH when a list is written as commands.

@@ -59,7 +59,7 @@ func (s *saving) TakeCommands(key []byte, h *offheap.Heap, n int) (done bool) {
 
 // AppendRDB implements value.Saving.
 func (s *saving) AppendRDB(dst []byte, p *rdb.Compressor) []byte {
-	return s.encode(dst, func(dst []byte, b block) []byte { return rdb.AppendString(dst, s.out.dst[b.from:b.to], p) })
+	return s.encode(dst, func(dst []byte, b block) []byte { return rdb.AppendElement(dst, s.out.dst[b.from:b.to], p) })
 }
 
 // AppendCommands implements value.Saving.

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"slices"
 	"sync"
 
 	"sigrun/internal/base/invariant"
@@ -44,9 +45,29 @@ type leftString struct{ head, from, end int }
 // pass that to Pack.
 func (p *Compressor) Later(on bool) { p.later = on }
 
-// Stream makes p pass each long string that it compresses to put, in pieces, instead of appending it. The slice so far
+// Stream makes Pack and AppendElement pass a long string to put, in pieces, instead of appending it. The slice so far
 // goes first, and is then empty again. nil turns that off.
 func (p *Compressor) Stream(put func(p []byte)) { p.put = put }
+
+func (p *Compressor) streams(s []byte) bool { return p != nil && p.put != nil && len(s) > longPiece }
+
+func (p *Compressor) stream(dst, s []byte) []byte {
+	p.put(dst)
+	for long, more := NewLongString(s, p), true; more; {
+		var piece []byte
+		piece, more = long.Next()
+		p.put(piece)
+	}
+	return dst[:0]
+}
+
+// AppendElement is AppendString for a string that may be long; see Compressor.Stream. Its arguments escape to the heap.
+func AppendElement(dst, s []byte, p *Compressor) []byte {
+	if p.streams(s) && !p.later {
+		return p.stream(dst, s)
+	}
+	return AppendString(dst, s, p)
+}
 
 // Pack appends src to dst, and compresses the strings in it whose compression was deferred. src and dst must not
 // overlap.
@@ -55,7 +76,10 @@ func (p *Compressor) Pack(dst, src []byte) []byte {
 	for _, s := range p.left {
 		invariant.Assert(done <= s.head && s.end <= len(src), "rdb: a string was left in another slice")
 		dst = append(dst, src[done:s.head]...)
-		if out, ok := p.compress(dst, src[s.from:s.end]); ok {
+		text := src[s.from:s.end]
+		if p.streams(text) {
+			dst, done = p.stream(dst, text), s.end
+		} else if out, ok := p.compress(dst, text); ok {
 			dst, done = out, s.end
 		} else {
 			done = s.head
@@ -85,14 +109,8 @@ func (p *Compressor) appendString(dst, s []byte) []byte {
 // compress appends s as LZF: both lengths, then the bytes. The compressed length isn't known in advance, so it reserves
 // space for the largest possible one, and moves the bytes if less is needed.
 func (p *Compressor) compress(dst, s []byte) ([]byte, bool) {
-	if p.put != nil && len(s) > longPiece {
-		p.put(dst)
-		for long, more := NewLongString(s, p), true; more; {
-			var piece []byte
-			piece, more = long.Next()
-			p.put(piece)
-		}
-		return dst[:0], true
+	if p.streams(s) { // growing step by step would leave several times its size as garbage
+		dst = slices.Grow(dst, len(s)+longPiece)
 	}
 	start := len(dst)
 	out := AppendLen(append(dst, encLZF), uint64(len(s)-compressedGain))
