@@ -11,6 +11,17 @@ import (
 // the tier has for reads, so the replica must not keep them meanwhile.
 func TestReplicaServesColdValuesWhileItWaitsForASnapshot(t *testing.T) {
 	testkit.SkipUnderRace(t, "the detector's memory counts against the limit")
+	const attempts = 5 // the wait ends by itself after several seconds, which a busy machine may miss
+	for range attempts {
+		if readWhileWaiting(t) {
+			return
+		}
+	}
+	t.Error("the transaction never waits for the snapshot")
+}
+
+// readWhileWaiting reports whether the transaction was still waiting when the read began.
+func readWhileWaiting(t *testing.T) bool {
 	const hotKeys, hotLength = 1000, 24_000
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
 	replica := testkit.StartSigrun(t, "--memory-limit", "96mb", "--maxmemory", "48mb", "--tier-dir", "tier",
@@ -40,7 +51,7 @@ func TestReplicaServesColdValuesWhileItWaitsForASnapshot(t *testing.T) {
 	replies := r.Pipeline([]string{"EXISTS", "applied"}, []string{"GET", "other"}, []string{"EXISTS", "applied"})
 	switch {
 	case replies[0].Int() == 1:
-		t.Skip("the wait, which takes many seconds, was over before the read began")
+		t.Log("the wait was over before the read began")
 	case replies[1].Text != valueOf(0):
 		t.Errorf("GET = %.60s, want the stored value", replies[1])
 	case replies[2].Int() == 1:
@@ -48,4 +59,5 @@ func TestReplicaServesColdValuesWhileItWaitsForASnapshot(t *testing.T) {
 	}
 	r.MustDo("CONFIG", "SET", "rdb-key-save-delay", "0")
 	awaitReplica(t, p, r)
+	return replies[0].Int() == 0
 }
