@@ -38,6 +38,7 @@ func TestInteropFilesGoBothWays(t *testing.T) {
 				c := maker.Dial(t)
 				store(c, rng.New(uint64(i)), 3000)
 				storeTypes(c, rng.New(uint64(i)), 2000)
+				storeLongElements(c)
 				c.MustDo(kind.command)
 				testkit.Eventually(t, "the file", func() bool {
 					return info(t, c, "aof_rewrite_in_progress")+info(t, c, "aof_rewrite_scheduled") == 0
@@ -57,6 +58,17 @@ func TestInteropFilesGoBothWays(t *testing.T) {
 			})
 		}
 	}
+}
+
+// storeLongElements stores a key and elements that Sigrun compresses in several parts.
+func storeLongElements(c *testkit.Client) {
+	long := strings.Repeat(testkit.Document(0), 1+400_000/len(testkit.Document(0)))
+	c.MustDo("SET", long, long)
+	c.MustDo("RPUSH", "long:list", "short", long)
+	c.MustDo("SADD", "long:set", long)
+	c.MustDo("ZADD", "long:zset", "1", long)
+	c.MustDo("HSET", "long:hash", long, long)
+	c.MustDo("XADD", "long:stream", "1-1", long, long)
 }
 
 // store makes n random changes to strings of all encodings, in two databases. Some keys expire years from now.
