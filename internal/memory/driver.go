@@ -40,6 +40,15 @@ func (d *DataLimit) Freeze(size int64) {
 	})
 }
 
+// Admit raises a frozen limit to size. A freeze only stops growth, and must not evict what a load has brought since.
+func (d *DataLimit) Admit(size int64) {
+	d.update(func() {
+		if d.frozenAt > 0 {
+			d.frozenAt = max(d.frozenAt, size+FreeBytes)
+		}
+	})
+}
+
 // SetPiece makes the limit leave room for the copies of a piece of that size.
 func (d *DataLimit) SetPiece(size int64) { d.update(func() { d.piece.Store(size) }) }
 

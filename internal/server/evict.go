@@ -192,6 +192,9 @@ func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller, need
 	}
 	h := helper{tx: tx}
 	v.s.limiter.Poll()
+	if v.s.engine.State.Any(state.Loading) {
+		v.limit.Admit(v.s.host.Meter.LimitedFor(tx))
+	}
 	u := v.Usage(h)
 	mayEvict := caller == memory.CacheLoader && u.Evicts() && u.Short()
 	switch {
@@ -276,7 +279,7 @@ func (v *evictor) markWithinLimit() {
 // watch runs several times a second. It notices when memory crosses the limit, in either direction,
 // while no commands run.
 func (v *evictor) watch() {
-	if u := v.usage(); u.Piece > v.loggedPiece && u.LimitedByPiece() {
+	if u := v.usage(); u.Piece > v.loggedPiece && u.LimitedByPiece() && !u.Ignored {
 		v.loggedPiece = u.Piece
 		v.s.opt.Logf(logs.Notice, "A large element, key or JSON document needs room for its copies. While it "+
 			"exists, maxmemory-policy applies from %d MB of data.", u.MaxMemory>>20)

@@ -221,6 +221,32 @@ func TestFrozenDataStaysFrozenAcrossConfigSet(t *testing.T) {
 	}
 }
 
+// The buffers of a load can make memory short, and so freeze the data when only a part of it is there.
+func TestFreezeDuringALoadEvictsNothing(t *testing.T) {
+	const keys = 300
+	for _, appendOnly := range []string{"no", "yes"} {
+		fsys := vfs.NewMem()
+		settings := []string{"maxmemory", "100mb", "maxmemory-policy", "allkeys-lru", "appendonly", appendOnly}
+		first := startOn(t, fsys, clock.Real, settings...)
+		c := client(t, first)
+		for i := range keys {
+			c.MustDo("SET", fmt.Sprint(i), testkit.Noise(i, 50_000))
+		}
+		c.MustDo("SAVE")
+		testkit.NoError(t, first.Close())
+
+		o := optionsOn(t, fsys, clock.Real, settings...)
+		o.Loading = func(s *Server) { s.evictor.freeze(true) }
+		s, err := Start(o)
+		testkit.NoError(t, err)
+		t.Cleanup(func() { _ = s.Close() })
+		if used, limit := s.host.Meter.Limited(), s.evictor.limit.Bytes(); used > limit || limit >= 100<<20 {
+			t.Errorf("with appendonly %s, %d bytes of data are frozen at %d", appendOnly, used, limit)
+		}
+		wantText(t, client(t, s).MustDo("DBSIZE"), fmt.Sprint(keys))
+	}
+}
+
 func TestRequestsOutlastAnExhaustion(t *testing.T) {
 	port := testkit.FreePort(t)
 	s := startOn(t, vfs.NewMem(), clock.Real, "port", fmt.Sprint(port), "bind", "127.0.0.1")

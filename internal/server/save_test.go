@@ -34,6 +34,16 @@ func startOn(t *testing.T, fsys vfs.FS, clk clock.Clock, settings ...string) *Se
 // tryStart is startOn for a server that may refuse to start.
 func tryStart(t *testing.T, fsys vfs.FS, clk clock.Clock, settings ...string) (*Server, error) {
 	t.Helper()
+	s, err := Start(optionsOn(t, fsys, clk, settings...))
+	if err == nil {
+		t.Cleanup(func() { _ = s.Close() })
+	}
+	return s, err
+}
+
+// optionsOn returns the options of the server that startOn starts.
+func optionsOn(t *testing.T, fsys vfs.FS, clk clock.Clock, settings ...string) Options {
+	t.Helper()
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
 	settings = append([]string{"port", "0", "save", "", "io-threads", "4", "io-threads-always-active", "yes",
 		"enable-debug-command", "yes"}, settings...)
@@ -44,11 +54,7 @@ func tryStart(t *testing.T, fsys vfs.FS, clk clock.Clock, settings ...string) (*
 		}
 		testkit.NoError(t, cfg.Assign(id, settings[i+1]))
 	}
-	s, err := Start(Options{Config: cfg, FS: fsys, Clock: clk, Driver: netio.DriverNet})
-	if err == nil {
-		t.Cleanup(func() { _ = s.Close() })
-	}
-	return s, err
+	return Options{Config: cfg, FS: fsys, Clock: clk, Driver: netio.DriverNet}
 }
 
 // client is a new client of s.
