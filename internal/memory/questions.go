@@ -9,6 +9,11 @@ func (l *Limiter) Fits(size int64) bool { return !l.enforced.Load() || size <= l
 // FitsPiece is Fits for a piece of that size and a copy of it.
 func (l *Limiter) FitsPiece(size int64) bool { return l.Fits(2 * size) }
 
+// HoldsPiece reports whether the limit has room for a piece of that size and its copies if there is no other data.
+func (l *Limiter) HoldsPiece(size int64) bool {
+	return l.Limit() == 0 || size <= capacityOf(l.Limit(), size)
+}
+
 // NoRoom reports whether the limit allows no more data. Data that is itself the cause stops half a reserve early,
 // because loading it again takes a little more memory. data returns its size.
 func (l *Limiter) NoRoom(data func() int64) bool {

@@ -168,6 +168,12 @@ func (b *Budget) Release(n int) {
 // Keep charges n bytes by which the stored data will grow, and reports whether it may.
 func (b *Budget) Keep(n int) bool { return b.charge(clamp(n), true) }
 
+// KeepPiece reports whether something that is saved whole may grow to size bytes. It charges nothing. Ask it before
+// Keep, which may have a cache evict keys.
+func (b *Budget) KeepPiece(size int64) bool {
+	return b == nil || b.pool == nil || b.pool.Limiter.HoldsPiece(size) || b.refuse(ErrMemory)
+}
+
 func (b *Budget) charge(n int64, lasting bool) bool {
 	if b == nil {
 		return true

@@ -13,8 +13,8 @@ import (
 // startEvictingCache starts a server with a maxmemory of 40 MB, and nearly fills it with volatile
 // keys. It takes about 20 MB of new data without evicting first.
 func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.Server, *testkit.Client) {
-	args = append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy, "--value-compression", "no",
-		"--memory-limit", "80mb")
+	args = append([]string{"--maxmemory", "40mb", "--maxmemory-policy", policy, "--value-compression", "no",
+		"--memory-limit", "80mb"}, args...)
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
 	c.MustDo("EVAL", "for i = 1, 3000 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))
@@ -27,6 +27,9 @@ func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.S
 // largeSketch is the shape of a count-min sketch of 30 MB.
 const largeSketch = " 7500000 1"
 
+// growingDocument gets a size of 25 MB.
+var growingDocument = greedy{"JSON.SET k $ " + jsonArray("0", 5000), "JSON.SET k $[*] " + jsonString(5000)}
+
 func wantOOM(t *testing.T, got testkit.Reply) {
 	t.Helper()
 	if !got.IsError() || !strings.Contains(got.Text, "OOM ") {
@@ -36,13 +39,13 @@ func wantOOM(t *testing.T, got testkit.Reply) {
 
 func TestCacheEvictsForALargeWrite(t *testing.T) {
 	testkit.NeedModule(t, "bloom")
-	for _, g := range []greedy{
-		{"", "BF.RESERVE k 0.001 15000000"},
-		{"", "CMS.INITBYDIM k" + largeSketch},
-		{growingFilter, "BF.MADD k b c"},
-		{"JSON.SET k $ " + jsonArray("0", 5000), "JSON.SET k $[*] " + jsonString(5000)},
+	for g, memoryLimit := range map[greedy]string{
+		{"", "BF.RESERVE k 0.001 15000000"}:   "80mb",
+		{"", "CMS.INITBYDIM k" + largeSketch}: "80mb",
+		{growingFilter, "BF.MADD k b c"}:      "80mb",
+		growingDocument:                       "128mb", // a document needs room for its copies
 	} {
-		_, c := startEvictingCache(t, "volatile-lru")
+		_, c := startEvictingCache(t, "volatile-lru", "--memory-limit", memoryLimit)
 		converse(t, c, g.prepare+"; CONFIG RESETSTAT")
 		got := c.Do(strings.Fields(g.command)...)
 		if strings.Contains(string(got.Raw), "OOM") || c.MustDo("MEMORY", "USAGE", "k").Int() < 24<<20 {
@@ -75,6 +78,16 @@ func TestCacheEvictsNothingInVain(t *testing.T) {
 	converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
 	if c.MustDo("DEBUG", "DIGEST").Text != before {
 		t.Errorf("the data has changed, and %s keys were evicted", c.Info("evicted_keys"))
+	}
+}
+
+func TestCacheEvictsNothingForADocumentThatCannotBeSaved(t *testing.T) {
+	_, c := startEvictingCache(t, "allkeys-lru")
+	converse(t, c, growingDocument.prepare)
+	before := c.MustDo("DBSIZE").Int()
+	wantOOM(t, c.Do(strings.Fields(growingDocument.command)...))
+	if keys := c.MustDo("DBSIZE").Int(); keys != before {
+		t.Errorf("%d of %d keys are left", keys, before)
 	}
 }
 

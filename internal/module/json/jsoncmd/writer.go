@@ -128,6 +128,9 @@ func (w *writer) checkLimits(added addedValue) error {
 		}
 	}
 
+	if b := w.meter.budget; growth > 0 && !b.KeepPiece(int64(w.doc.Size())+growth) {
+		return b.Err()
+	}
 	if err := w.meter.chargeGrowth(len(w.targets), added.size, growth); err != nil {
 		return err
 	}
