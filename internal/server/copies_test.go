@@ -17,6 +17,7 @@ import (
 // copySample is a value of some megabytes under the key k, and writes to it. In a line, # is a number and * a kilobyte.
 type copySample struct {
 	create, add string
+	few         string // is added 8 times, with 200 kilobytes for *
 	cheap       string // everyday writes, which must not count for much of the value
 	others      string
 }
@@ -34,8 +35,12 @@ var copySamples = map[string]copySample{
 			"ZRANGESTORE l k 0 0;UNLINK k",
 		others: "ZPOPMAX k 3000;BZMPOP 0 1 k MAX COUNT 3000;ZREMRANGEBYRANK k 0 -2;ZMOVE k l BYSCORE 0 3000 COUNT 3000",
 	},
-	"set":  {add: "SADD k #*", cheap: "SADD k a;SPOP k;SPOP k 9", others: "SPOP k 2000"},
-	"hash": {add: "HSET k # *", cheap: "HSET k 1 a 2 b;HDEL k 3;HEXPIRE k 999 FIELDS 1 4"},
+	"set":         {add: "SADD k #*", cheap: "SADD k a;SPOP k;SPOP k 9", others: "SPOP k 2000"},
+	"hash":        {add: "HSET k # *", cheap: "HSET k 1 a 2 b;HDEL k 3;HEXPIRE k 999 FIELDS 1 4"},
+	"uneven zset": {add: "ZADD k # #", few: "ZADD k -1 *", others: "ZPOPMIN k 8;ZREMRANGEBYSCORE k -1 -1"},
+	"uneven hash": {add: "HSET k # 1", few: "HSET k f# *", others: "HDEL k f0 f1 f2;HEXPIRE k 999 FIELDS 2 f0 f1"},
+	"path hash":   {add: "PHSET k # FIELDS 1 f *", cheap: "PHSET k 1 FIELDS 1 g v;PHDEL k 2"},
+	"vector set":  {add: `VADD k VALUES 2 # 1 e# M 4 SETATTR "#"`, cheap: "VADD k VALUES 2 1 9 new M 4;VREM k e9"},
 	"stream": {
 		create: "XGROUP CREATE k g 0 MKSTREAM", add: "XADD k #-1 f *",
 		cheap: "XADD k MAXLEN 9 9999-1 f v;XTRIM k MINID 3000;XDEL k 9-1 99-1;" +
@@ -69,11 +74,15 @@ func TestEstimatesOfCopies(t *testing.T) {
 				words := strings.NewReplacer("#", fmt.Sprint(n), "*", patterned(n, size/elements))
 				lines = append(lines, strings.Fields(words.Replace(sample.add)))
 			}
+			for n := 0; n < 8 && sample.few != ""; n++ {
+				words := strings.NewReplacer("#", fmt.Sprint(n), "*", patterned(n, 200<<10))
+				lines = append(lines, strings.Fields(words.Replace(sample.few)))
+			}
 			if slices.ContainsFunc(r.look.Pipeline(lines...), testkit.Reply.IsError) {
 				t.Fatal("a command that builds the value has failed")
 			}
 			r.look.MustDo("RENAME", "k", "original")
-			for line := range strings.SplitSeq(strings.TrimSuffix(sample.cheap+";"+sample.others, ";"), ";") {
+			for line := range strings.SplitSeq(strings.Trim(sample.cheap+";"+sample.others, ";"), ";") {
 				r.look.MustDo("DEL", "k", "l")
 				r.look.MustDo("COPY", "original", "k")
 				estimate, taken := r.measureCopies(t, strings.Fields(line))

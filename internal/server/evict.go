@@ -281,8 +281,8 @@ func (v *evictor) markWithinLimit() {
 func (v *evictor) watch() {
 	if u := v.usage(); u.Piece > v.loggedPiece && u.LimitedByPiece() && !u.Ignored {
 		v.loggedPiece = u.Piece
-		v.s.opt.Logf(logs.Notice, "A large element, key or JSON document needs room for its copies. While it "+
-			"exists, maxmemory-policy applies from %d MB of data.", u.MaxMemory>>20)
+		v.s.opt.Logf(logs.Notice, "A large element, path, key or JSON document needs room for its copies. "+
+			"While it exists, maxmemory-policy applies from %d MB of data.", u.MaxMemory>>20)
 	}
 	switch limit := v.limit.Bytes(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:

@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -18,6 +19,13 @@ var pieceWriters = map[string]func(text string) [][]string{
 	"array":  func(s string) [][]string { return [][]string{{"ARSET", "k", "0", "a", s, "b"}} },
 	"hash": func(s string) [][]string {
 		return [][]string{{"HSET", "k", "a", "1", "f", s}, {"HPEXPIREAT", "k", "9999999999999", "FIELDS", "1", "f"}}
+	},
+	"path": func(s string) [][]string {
+		lines := [][]string{{"PHSET", "k", "a", "FIELDS", "1", "f", "1"}}
+		for part := range slices.Chunk([]byte(s), 65_000) {
+			lines = append(lines, []string{"PHSET", "k", "p", "FIELDS", "1", strconv.Itoa(len(lines)), string(part)})
+		}
+		return lines
 	},
 	"json": func(s string) [][]string {
 		lines := [][]string{{"JSON.SET", "k", "$", "[]"}}

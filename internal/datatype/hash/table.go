@@ -118,7 +118,8 @@ func (t table) put(p *dict.Pos, field, b []byte, expiry clock.UnixMilli) {
 	t.Dict().Renew(t.Heap, p, r)
 	if r != old {
 		t.Heap.Free(old, offheap.Values)
-		t.AddBytes(after - before)
+		t.AddBytes(-before)
+		t.AddBytes(after)
 	}
 	t.recordExpiry(p, had, expiry)
 }

@@ -18,7 +18,7 @@ func init() {
 		AppendCommands: appendCommands,
 		Digest:         digest,
 		Freeze:         freeze,
-		PartSize:       func(o value.Object) int { return Of(o).Size() / max(Of(o).Count(nil), 1) },
+		PartSize:       func(o value.Object) int { return Of(o).largest() },
 	}
 	value.ManageStructure(class, at)
 	value.RegisterWrapped(class, value.KindPathHash, rdb.PathHash, load)
@@ -35,6 +35,7 @@ func (p PathHash) Effort() int {
 
 // FreeSome implements value.Structure.
 func (p PathHash) FreeSome(n int) (done bool) {
+	p.setLargest(0)
 	spent := false
 	done = p.tree().Drop(p.heap, n, func(v uint64) (done bool) {
 		if spent {
@@ -57,7 +58,7 @@ func (p PathHash) Copy(h *offheap.Heap) offheap.Ref {
 	p.tree().CopyTo(h, to.tree(), func(v uint64) uint64 {
 		original := p.unpack(v)
 		fields := original.Copy(h)
-		to.addBytes(hashSize(fields))
+		to.resize(0, hashSize(fields))
 		return pack(fields)
 	})
 	return to.root

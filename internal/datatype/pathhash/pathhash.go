@@ -3,10 +3,10 @@
 // A radix tree orders the paths, and answers the questions about prefixes. The value of each path names an ordinary
 // hash, whose fields never expire.
 //
-//	root: | radix.Tree | bytes u64 | frozen u64 |
+//	root: | radix.Tree | bytes u64 | largest u64 | frozen u64 |
 //
-// Invariants: (1) each path has a field; (2) bytes is the sum of hashSize over all paths; (3) while frozen is set,
-// preserve is called before a path is added, changed or removed.
+// Invariants: (1) each path has a field; (2) bytes is the sum of hashSize over all paths, and none of them
+// exceeds largest; (3) while frozen is set, preserve is called before a path is added, changed or removed.
 package pathhash
 
 import (
@@ -26,9 +26,10 @@ const MaxPath = radix.MaxKey
 
 // Offsets in the root.
 const (
-	atBytes  = radix.HeaderSize
-	atFrozen = atBytes + 8
-	rootSize = atFrozen + 8
+	atBytes   = radix.HeaderSize
+	atLargest = atBytes + 8
+	atFrozen  = atLargest + 8
+	rootSize  = atFrozen + 8
 )
 
 // PathHash is a view of a path hash. The hashes that it returns are for reading, and valid until its next change.
@@ -61,8 +62,19 @@ func (p PathHash) tree() *radix.Tree { return radix.Open(p.heap, p.root) }
 
 func (p PathHash) hashBytes() int { return int(binary.LittleEndian.Uint64(p.header()[atBytes:])) }
 
-func (p PathHash) addBytes(n int) {
-	binary.LittleEndian.PutUint64(p.header()[atBytes:], uint64(p.hashBytes()+n))
+func (p PathHash) largest() int { return int(binary.LittleEndian.Uint64(p.header()[atLargest:])) }
+
+// resize counts a path whose hashSize has changed. That is 0 for a path that does not exist.
+func (p PathHash) resize(from, to int) {
+	others := p.hashBytes() - from
+	binary.LittleEndian.PutUint64(p.header()[atBytes:], uint64(others+to))
+	p.setLargest(max(min(p.largest(), others), to))
+}
+
+// setLargest also tells the heap, since a path is saved whole.
+func (p PathHash) setLargest(size int) {
+	p.heap.ResizePiece(p.largest(), size)
+	binary.LittleEndian.PutUint64(p.header()[atLargest:], uint64(size))
 }
 
 // pack makes a value of the tree out of a hash's kind and block.
@@ -147,8 +159,9 @@ func (p PathHash) Remove(path []byte, fields [][]byte) (n int) {
 func (p PathHash) edit(path []byte, change func(hash.Hash) hash.Hash) {
 	p.preserve(path)
 	h, existed := p.Fields(path)
+	var size int
 	if existed {
-		p.addBytes(-hashSize(h))
+		size = hashSize(h)
 	} else {
 		h = hash.New(p.heap)
 	}
@@ -157,12 +170,13 @@ func (p PathHash) edit(path []byte, change func(hash.Hash) hash.Hash) {
 
 	if h.Len() == 0 {
 		h.Free()
+		p.resize(size, 0)
 		if existed {
 			p.tree().Delete(p.heap, path)
 		}
 		return
 	}
-	p.addBytes(hashSize(h))
+	p.resize(size, hashSize(h))
 	if !existed || pack(h) != before {
 		p.tree().Put(p.heap, path, pack(h))
 	}
@@ -194,6 +208,6 @@ func (p PathHash) DeletePrefix(prefix []byte) int {
 }
 
 func (p PathHash) free(h hash.Hash) {
-	p.addBytes(-hashSize(h))
+	p.resize(hashSize(h), 0)
 	h.Free()
 }

@@ -1,9 +1,12 @@
 package pathhash
 
 import (
+	"encoding/binary"
 	"iter"
+	"slices"
 
 	"sigrun/internal/datatype/hash"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -50,6 +53,7 @@ func (e entry) Size() int { return e.size }
 
 // WriteRDB implements value.Part.
 func (e entry) WriteRDB(w *rdb.ModuleWriter) {
+	w.Buf = slices.Grow(w.Buf, e.size) // growing in steps would leave several copies as garbage
 	w.String(e.path)
 	w.Uint(uint64(e.count))
 	for field, v := range e.fields {
@@ -64,7 +68,7 @@ const perCommand = 64
 // AppendCommands implements value.Part.
 func (e entry) AppendCommands(dst, key []byte) []byte {
 	const headWords = 5 // PHSET key path FIELDS n
-	w := resp.Writer{Buf: dst}
+	w := resp.Writer{Buf: slices.Grow(dst, e.size)}
 	written := 0
 	for field, v := range e.fields {
 		if written%perCommand == 0 {
@@ -127,18 +131,33 @@ func (s sorted) CopyPart(path string) value.Part {
 	}
 	e.count = h.Len()
 	e.size += hashSize(h)
-	pairs := make([][2]hash.Value, 0, e.count)
+	texts := make([]byte, 0, e.size) // a Value for each would take several times as much as a short field
+	var room listpack.TextBuffer
 	for field, v := range h.Each {
-		pairs = append(pairs, [2]hash.Value{field.Clone(), v.Clone()})
+		texts = appendText(texts, room.Text(field))
+		texts = appendText(texts, room.Text(v))
 	}
 	e.fields = func(yield func(field, v hash.Value) bool) {
-		for _, pair := range pairs {
-			if !yield(pair[0], pair[1]) {
+		for rest := texts; len(rest) > 0; {
+			var field, v hash.Value
+			field, rest = cutText(rest)
+			v, rest = cutText(rest)
+			if !yield(field, v) {
 				return
 			}
 		}
 	}
 	return e
+}
+
+func appendText(dst, text []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+}
+
+// cutText undoes appendText.
+func cutText(src []byte) (v hash.Value, rest []byte) {
+	n, head := binary.Uvarint(src)
+	return listpack.TextEntry(src[head:][:n]), src[head:][n:]
 }
 
 // Thaw implements value.Sorted.

@@ -88,8 +88,10 @@ type Dict struct {
 	// epoch is the epoch bit of the records that a snapshot no longer needs to save. It is used only when the table
 	// holds a collection's elements; see Freeze.
 	epoch  uint8
-	frozen bool   // a snapshot is saving the table
-	timed  uint32 // records of KindTimed
+	frozen bool // a snapshot is saving the table
+	// largest is the bit length of the largest size that Root.AddBytes has been given.
+	largest uint8
+	timed   uint32 // records of KindTimed
 }
 
 // New returns a table for records whose hashes agree in the top shift bits.

@@ -1,6 +1,7 @@
 package dict
 
 import (
+	"math/bits"
 	"unsafe"
 
 	"sigrun/internal/base/invariant"
@@ -49,8 +50,17 @@ func (t Root) Bytes() int {
 	return int(*t.word())
 }
 
-// AddBytes counts n bytes more, or fewer if n is negative.
-func (t Root) AddBytes(n int) { *t.word() += uint64(n) }
+// AddBytes counts a new block of n bytes, or a freed one if n is negative.
+func (t Root) AddBytes(n int) {
+	*t.word() += uint64(n)
+	if n > 0 {
+		d := t.Dict()
+		d.largest = max(d.largest, uint8(bits.Len(uint(n))))
+	}
+}
+
+// LargestBlock bounds the size of any block that the Root of d has ever counted, to within a factor of two.
+func (d *Dict) LargestBlock() int { return 1 << d.largest }
 
 // ahead is how many records are prefetched together: enough for their cache misses to overlap.
 const ahead = 32

@@ -57,10 +57,10 @@ func freeze(o value.Object) value.Saving {
 	return value.SaveInParts(moduleID, newEncoder(s))
 }
 
-// partSize is the size of an element and its neighbours, whose links change with it.
+// partSize bounds the size of an element and its neighbours, whose links change with it.
 func partSize(o value.Object) int {
 	s := setOf(o)
-	return s.Size() / max(s.Len(), 1) * (1 + s.Graph.MaxLinks(0))
+	return s.LargestElement() * (1 + s.Graph.MaxLinks(0))
 }
 
 // Take writes about n more bytes, for value.SaveInParts. After the last part it thaws the set.

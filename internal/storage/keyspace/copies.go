@@ -61,7 +61,7 @@ func (w *Write) copied(o value.Object, size int64) int64 {
 	case class.Freeze != nil:
 		part = size / int64(max(class.Effort(o), 1))
 	case o.Table() != nil:
-		part = size / int64(max(o.Table().Len(), 1))
+		part = int64(o.Table().LargestBlock()) // not the average, since a few elements may have most of the bytes
 		if w.Removal != nil {
 			parts = max(w.Removal(o, w.Argv), 0)
 		}

@@ -88,8 +88,8 @@ type Class struct {
 	// its first block. Freeze starts saving o, or returns nil if o is better saved in one go. From then on,
 	// offheap.Heap.Saving must map that block's address to the result's State.
 	Freeze func(o Object) Saving
-	// PartSize returns about how many bytes a change of one element copies while o is frozen. It is nil if that is the
-	// size divided by the Effort.
+	// PartSize returns about how many bytes a change of any one element copies while o is frozen. It is nil if the
+	// parts are of a similar size, which is the size of o divided by the Effort.
 	PartSize func(o Object) int
 	// Nodes is set for types whose long values are compressed node by node. It returns nil if o has no nodes.
 	Nodes func(o Object) nodecodec.Chain

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -75,11 +76,33 @@ func changes() map[string]change {
 			},
 			[][]string{slices.Concat([]string{"XDEL", "stream"}, ids)},
 		},
+		"uneven-paths": uneven(
+			func(name, text string) []string { return []string{"PHSET", "k", name, "FIELDS", "1", "f", text} },
+			func(name string) []string { return []string{"PHSET", "k", name, "FIELDS", "1", "g", "v"} }),
+		"uneven-vectors": uneven(
+			func(name, text string) []string { return append(addVector(name, name), "SETATTR", text) },
+			func(name string) []string { return addVector("next to "+name, name+".5") }),
 		"hash": {
 			pages, func(n int) []string { return []string{"HSET", "hash", keyOf(n), text(pages)} },
 			[][]string{append([]string{"HEXPIREAT", "hash", "4000000000", "FIELDS", fmt.Sprint(pages)}, names...)},
 		},
 	}
+}
+
+// uneven returns one value that has nearly all its bytes in a few of its parts, and a transaction that edits these.
+func uneven(add func(name, text string) []string, edit func(name string) []string) change {
+	const large, parts = 224, 20_000
+	create := func(n int) []string {
+		if n < large {
+			return add(strconv.Itoa(n), hex.EncodeToString([]byte(noise(changedBytes/large/2))))
+		}
+		return add(strconv.Itoa(n), "1")
+	}
+	return change{parts, create, transaction(times(large, func(n int) []string { return edit(strconv.Itoa(n)) })...)}
+}
+
+func addVector(name, x string) []string {
+	return []string{"VADD", "k", "VALUES", "2", x, "100", name, "NOQUANT", "M", "4", "EF", "8"}
 }
 
 // filter creates a Bloom filter of about changedBytes, and writes to each of its pages.

@@ -24,6 +24,8 @@ func TestPieces(t *testing.T) {
 		{"stream", pieceIn("XADD", "k", "1", "f").survives(rdb)},
 		{"key", pieces(longKey).survives(rdb)}, {"json", pieces(longDocument).survives(rdb)},
 		{"bloom", pieces(largeFilter).survives(rdb)}, {"several", pieces(severalElements).survives(rdb)},
+		{"path", longPath(1000).survives(rdb)}, {"path-of-short-fields", longPath(8).survives(rdb)},
+		{"path-as-commands", longPath(1000).survives(aof, commands)},
 		{"messages", largeMessages}, {"one-command", valueAsOneCommand},
 	})
 	playAll(t, size{512 * mb, 100}, noEviction, []cell{{"cold", coldPieces}})
@@ -52,6 +54,20 @@ func longDocument(c *testkit.Client) {
 	c.MustDo("JSON.SET", "k", "$", "[]")
 	for range pieceSize / batch / len(textual) {
 		c.MustDo(append([]string{"JSON.ARRAPPEND", "k", "$"}, slices.Repeat([]string{textual}, batch)...)...)
+	}
+}
+
+// longPath returns one path of a path hash, whose values have that length.
+func longPath(length int) pieces {
+	const batch, overhead = 500, 32
+	return func(c *testkit.Client) {
+		for range pieceSize / batch / (length + overhead) {
+			line := []string{"PHSET", "k", "path", "FIELDS", strconv.Itoa(batch)}
+			for range batch {
+				line = append(line, noise(12), noise(length))
+			}
+			c.MustDo(line...)
+		}
 	}
 }
 

@@ -10,10 +10,19 @@ import (
 func (s *Set) Size() int {
 	h := s.root.Heap
 	names := s.root.Dict().TableBytes(h) + s.head.order.Bytes()
-	return h.Size(s.root.Ref) + s.root.Bytes() + names + int(s.Graph.Bytes())
+	size := h.Size(s.root.Ref) + s.root.Bytes() + names + int(s.Graph.Bytes())
+	if s.head.matrix != 0 {
+		size += h.Size(s.head.matrix)
+	}
+	return size
 }
 
-// track adds a new record or matrix to the size of the set, and returns it.
+// LargestElement returns about how many bytes the element with the longest name or attributes takes.
+func (s *Set) LargestElement() int {
+	return int(s.Graph.Bytes())/max(s.Len(), 1) + s.root.Dict().LargestBlock()
+}
+
+// track adds a new record to the size of the set, and returns it.
 func (s *Set) track(r offheap.Ref) offheap.Ref {
 	s.root.AddBytes(s.root.Heap.Size(r))
 	return r
@@ -47,7 +56,10 @@ func (s *Set) Effort() int { return s.Len() }
 // FreeSome frees about n elements, and reports whether the whole set is gone. After the first call, FreeSome is the
 // only valid operation.
 func (s *Set) FreeSome(n int) (done bool) {
-	s.free(&s.head.matrix)
+	if s.head.matrix != 0 {
+		s.root.Heap.Free(s.head.matrix, offheap.Values)
+		s.head.matrix = 0
+	}
 
 	// Only the nodes refer to attributes, so those go first, for the IDs that the graph is about to free.
 	top := s.Graph.Top()

@@ -85,8 +85,7 @@ func (s *Set) Create(h *offheap.Heap, o Options) {
 	headerOf(root).options = o
 	s.Open(h, root.Ref)
 	if o.Projects() {
-		matrix := h.Alloc(o.MatrixBytes(), offheap.Values)
-		s.head.matrix = s.track(matrix)
+		s.head.matrix = h.Alloc(o.MatrixBytes(), offheap.Values)
 		s.fillMatrix()
 	}
 }
