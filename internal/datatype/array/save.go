@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -51,6 +52,9 @@ func appendSeek(dst, key []byte, next uint64) []byte {
 
 // Size implements value.Part.
 func (c chunk) Size() int { return len(c.pack) }
+
+// Release implements value.Part.
+func (c chunk) Release() { bigbuf.Emptied(c.pack) }
 
 // WriteRDB implements value.Part.
 func (c chunk) WriteRDB(w *rdb.ModuleWriter) {

@@ -5,6 +5,7 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -42,7 +43,6 @@ func (s *saving) Gone() bool { return s.f.Gone() }
 
 // TakeRDB implements value.Saving.
 func (s *saving) TakeRDB(h *offheap.Heap, n int) (done bool) {
-	s.raw, s.nodes = s.raw[:0], s.nodes[:0]
 	for steps := 0; !done && len(s.raw) < n && steps < maxSteps; steps++ {
 		done = s.f.Next(h, s.take)
 	}
@@ -60,13 +60,14 @@ func (s *saving) take(b []byte, plain bool) {
 // TakeCommands implements value.Saving.
 func (s *saving) TakeCommands(_ []byte, h *offheap.Heap, n int) (done bool) { return s.TakeRDB(h, n) }
 
-// each calls f with the nodes that were taken.
+// each calls f with the nodes that were taken, and then forgets them.
 func (s *saving) each(f func(b []byte, plain bool)) {
 	from := 0
 	for _, n := range s.nodes {
 		f(s.raw[from:n.end], n.plain)
 		from = n.end
 	}
+	s.raw, s.nodes = bigbuf.Emptied(s.raw), s.nodes[:0]
 }
 
 // AppendRDB implements value.Saving.

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -18,7 +19,10 @@ type entry struct {
 	path   []byte
 	count  int // number of fields
 	fields iter.Seq2[hash.Value, hash.Value]
-	size   int // in bytes; set only for a copy
+
+	// These are set only for a copy.
+	size  int // in bytes
+	texts []byte
 }
 
 func entryOf(path []byte, h hash.Hash) entry {
@@ -51,9 +55,14 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 // Size implements value.Part.
 func (e entry) Size() int { return e.size }
 
+// Release implements value.Part.
+func (e entry) Release() { bigbuf.Emptied(e.texts) }
+
 // WriteRDB implements value.Part.
 func (e entry) WriteRDB(w *rdb.ModuleWriter) {
-	w.Buf = slices.Grow(w.Buf, e.size) // growing in steps would leave several copies as garbage
+	if w.Compressor == nil { // nothing is streamed, and growing in steps would leave several copies as garbage
+		w.Buf = slices.Grow(w.Buf, e.size)
+	}
 	w.String(e.path)
 	w.Uint(uint64(e.count))
 	for field, v := range e.fields {
@@ -137,6 +146,7 @@ func (s sorted) CopyPart(path string) value.Part {
 		texts = appendText(texts, room.Text(field))
 		texts = appendText(texts, room.Text(v))
 	}
+	e.texts = texts
 	e.fields = func(yield func(field, v hash.Value) bool) {
 		for rest := texts; len(rest) > 0; {
 			var field, v hash.Value

@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -80,7 +81,9 @@ func (s *saving) encode(dst []byte, add func(dst []byte, b block) []byte) []byte
 		dst = add(dst, b)
 		from = b.to
 	}
-	return append(dst, s.out.dst[from:]...)
+	dst = append(dst, s.out.dst[from:]...)
+	s.out.dst, s.blocks = bigbuf.Emptied(s.out.dst), s.blocks[:0]
+	return dst
 }
 
 // takeBlock copies a block of entries to the output, to be encoded later.
@@ -95,7 +98,7 @@ func (s *saving) Skip(h *offheap.Heap, n int) (done bool) { return s.f.Close(h, 
 
 // take runs steps until it has about n bytes of output. The first call starts with the step begin.
 func (s *saving) take(h *offheap.Heap, n int, begin step) (done bool) {
-	s.h, s.out.dst, s.blocks = h, s.out.dst[:0], s.blocks[:0]
+	s.h = h
 	if s.next == nil {
 		s.next = begin
 	}

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -27,15 +28,6 @@ const (
 	walkRecords = 64
 	walkBytes   = 32 << 10
 )
-
-// emptied returns a buffer for the next slice. One that has held a piece (see package offheap) is not kept, since the
-// data leaves room for the copies of only one.
-func emptied(b []byte) []byte {
-	if cap(b) > offheap.PieceUnit {
-		return nil
-	}
-	return b[:0]
-}
 
 // gatherBatch is how many records gather prefetches at a time, and the most buckets that it scans.
 const gatherBatch = 16
@@ -97,8 +89,9 @@ func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
 	}
 	at.turn %= len(at.left)
 	t := &at.left[at.turn]
-	at.own, t.pos = c.slice(c.dbs[at.db], t.partition, t.tb, t.pos, emptied(at.own))
+	at.own, t.pos = c.slice(c.dbs[at.db], t.partition, t.tb, t.pos, at.own)
 	c.walker.Finish(at.own, put)
+	at.own = bigbuf.Emptied(at.own)
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
 	c.ks.snapshotProgress.Fire()
@@ -278,8 +271,8 @@ func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 	var done bool
 	c.Pacer.Run(func() bool {
 		part := c.lockHome(f)
-		own, pos, done = c.elements(f, part, pos, emptied(own))
-		f.buf, others = emptied(others), f.buf
+		own, pos, done = c.elements(f, part, pos, own)
+		f.buf, others = others, f.buf
 		if done {
 			f.table.Thaw()
 			delete(part.frozen, f.structure)
@@ -288,6 +281,7 @@ func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 		c.walker.Finish(own, put)
 		put(others)
 		c.ks.handedOff.Add(-int64(len(others)))
+		own, others = bigbuf.Emptied(own), bigbuf.Emptied(others)
 		c.pause(f, put)
 		return !done
 	})
@@ -313,12 +307,13 @@ func (c *Snapshot) saveParts(f *frozen, put func(p []byte)) {
 		}
 		c.unlock()
 		if !broken {
-			own = c.walker.Parts(emptied(own), f.ordered, f.key, put)
+			own = c.walker.Parts(own, f.ordered, f.key, put)
 			put(own)
 			withheld += walkBytes
 			if len(own) > 0 || c.walker.Contiguous() {
 				withheld = 0
 			}
+			own = bigbuf.Emptied(own)
 			if withheld >= offheap.PieceUnit && c.ks.FitsPiece != nil && !c.ks.FitsPiece(withheld) {
 				c.fail(ErrNoRoomForCommand)
 			}

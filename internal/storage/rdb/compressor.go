@@ -61,6 +61,15 @@ func (p *Compressor) stream(dst, s []byte) []byte {
 	return dst[:0]
 }
 
+// passOn streams dst if it has become long, and returns what is left of it.
+func (p *Compressor) passOn(dst []byte) []byte {
+	if !p.streams(dst) || p.later {
+		return dst
+	}
+	p.put(dst)
+	return dst[:0]
+}
+
 // AppendElement is AppendString for a string that may be long; see Compressor.Stream. Its arguments escape to the heap.
 func AppendElement(dst, s []byte, p *Compressor) []byte {
 	if p.streams(s) && !p.later {

@@ -74,12 +74,13 @@ func (w *ModuleWriter) String(s []byte) {
 	w.Buf = AppendString(append(w.Buf, moduleString), s, w.Compressor)
 }
 
-// Entry appends the text of an entry of a listpack as a string.
+// Entry appends the text of an entry of a listpack as a string. It may pass on and empty Buf; see Compressor.Stream.
 func (w *ModuleWriter) Entry(e listpack.Entry) {
+	w.Buf = append(w.Compressor.passOn(w.Buf), moduleString)
 	if e.IsInt {
-		w.Buf = AppendIntString(append(w.Buf, moduleString), e.Int)
+		w.Buf = AppendIntString(w.Buf, e.Int)
 	} else {
-		w.String(e.Bytes())
+		w.Buf = AppendElement(w.Buf, e.Bytes(), w.Compressor)
 	}
 }
 

@@ -30,6 +30,8 @@ type Part interface {
 	WriteRDB(w *rdb.ModuleWriter)
 	// AppendCommands appends the commands that add the part to the value of key.
 	AppendCommands(dst, key []byte) []byte
+	// Release ends the use of a result of CopyPart.
+	Release()
 }
 
 // FrozenSorted implements [Saving] for a [Sorted] value. The value sets the exported fields when it is frozen. Writers
@@ -120,6 +122,7 @@ func (f *FrozenSorted[K]) AppendRDB(dst []byte, p *rdb.Compressor) []byte {
 	f.Head = nil
 	for _, part := range f.taken {
 		part.WriteRDB(&w)
+		part.Release()
 	}
 	if f.done {
 		return w.End()
@@ -136,6 +139,7 @@ func (f *FrozenSorted[K]) TakeCommands(_ []byte, h *offheap.Heap, n int) (done b
 func (f *FrozenSorted[K]) AppendCommands(dst, key []byte) []byte {
 	for _, part := range f.taken {
 		dst = part.AppendCommands(dst, key)
+		part.Release()
 	}
 	if f.done && f.AppendTail != nil {
 		return f.AppendTail(dst, key)

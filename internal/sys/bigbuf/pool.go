@@ -20,6 +20,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/offheap"
 )
 
 // Min is the smallest capacity of a buffer, in bytes.
@@ -38,6 +39,16 @@ func Discard(b []byte) {
 	if size := (len(b) - skip) / page * page; size > 0 {
 		dropPages(b[skip:][:size])
 	}
+}
+
+// Emptied returns b, a buffer on the Go heap, for its next use. A long one is not kept. Its pages go back at once,
+// since there may be no room for it beside its successor until a garbage collection.
+func Emptied(b []byte) []byte {
+	if cap(b) <= offheap.PieceUnit {
+		return b[:0]
+	}
+	Discard(b[:cap(b)])
+	return nil
 }
 
 // mapping is a range of addresses in the pool.

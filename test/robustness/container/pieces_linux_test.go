@@ -23,8 +23,12 @@ func TestPieces(t *testing.T) {
 		{"hash", pieceIn("HSET", "k", "f").survives(rdb)}, {"zset", pieceIn("ZADD", "k", "1").survives(rdb)},
 		{"stream", pieceIn("XADD", "k", "1", "f").survives(rdb)},
 		{"key", pieces(longKey).survives(rdb)}, {"json", pieces(longDocument).survives(rdb)},
-		{"bloom", pieces(largeFilter).survives(rdb)}, {"several", pieces(severalElements).survives(rdb)},
+		{"bloom", pieces(largeFilter).survives(rdb)},
+		{"several-in-lists", several("RPUSH k").survives(rdb)}, {"several-in-sets", several("SADD k").survives(rdb)},
+		{"several-in-arrays", several("ARINSERT k").survives(rdb)},
+		{"several-in-streams", several("XADD k * f").survives(rdb)},
 		{"path", longPath(1000).survives(rdb)}, {"path-of-short-fields", longPath(8).survives(rdb)},
+		{"path-uncompressed", longPath(1000).survives(rdb, "rdbcompression no")},
 		{"path-as-commands", longPath(1000).survives(aof, commands)},
 		{"messages", largeMessages}, {"one-command", valueAsOneCommand},
 	})
@@ -77,10 +81,14 @@ func largeFilter(c *testkit.Client) {
 	c.MustDo(append([]string{"BF.MADD", "k"}, repeat(30_000, func() string { return noise(8) })...)...)
 }
 
-// severalElements grow, so that none fits into the buffer of the one before.
-func severalElements(c *testkit.Client) {
-	for i := range 4 {
-		c.MustDo("RPUSH", strconv.Itoa(i/2), longNoise((11+i)*mb))
+// several ends a command with pieces for two keys. They grow, so that none fits into the buffer of the one before.
+func several(command string) pieces {
+	return func(c *testkit.Client) {
+		for i := range 4 {
+			line := strings.Fields(command)
+			line[1] += strconv.Itoa(i / 2)
+			c.MustDo(append(line, longNoise((11+i)*mb))...)
+		}
 	}
 }
 
