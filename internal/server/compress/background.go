@@ -112,7 +112,7 @@ func (w *worker) batch(t task) tally {
 	var result tally
 	cost := thread.Cost(func() { result = w.step(t) })
 	now := clock.Real.Mono()
-	w.payoff.note(result)
+	w.payoff.note(result, max(result.saved, int64(result.required)))
 	if t == compressAll {
 		w.throttle.note(result, now)
 	}
@@ -133,7 +133,6 @@ func (w *worker) step(t task) tally {
 	}
 	var b batch
 	b.expand(w.tx)
-	b.tally.saved = int64(b.tally.gathered) // payoff counts expanded bytes as this task's gain
 	return b.tally
 }
 

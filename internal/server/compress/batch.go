@@ -28,6 +28,7 @@ type batch struct {
 type tally struct {
 	visited  int   // the number of records, buckets and nodes visited
 	gathered int   // bytes of the selected values, uncompressed
+	required int   // the part of gathered that needs work whatever it saves: foreign frames, and all that expand takes
 	saved    int64 // bytes of memory freed
 	stored   int   // values that were compressed, or that expand expanded
 	rejected int   // values that did not shrink
@@ -81,6 +82,7 @@ func (b *batch) expand(t *keyspace.Txn) {
 		}
 		return true
 	})
+	b.tally.required = b.tally.gathered
 }
 
 // gather copies the next values that s selects.
@@ -116,9 +118,12 @@ func (b *batch) recompresses(t *keyspace.Txn, f codec.Frame, a codec.Audience) b
 	if !c.Codec.Foreign(f, a) {
 		return c.Codec.Outdated(f, a)
 	}
-	hasRoom := c.Expansion.Fits(f, false)
-	b.tally.pending = b.tally.pending || !hasRoom
-	return hasRoom
+	if !c.Expansion.Fits(f, false) {
+		b.tally.pending = true
+		return false
+	}
+	b.tally.required += f.Length
+	return true
 }
 
 // isSpare reports whether o is used little enough for s. If not, it notes that there is work for a later round.

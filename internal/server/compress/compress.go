@@ -197,7 +197,7 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, s selection, unlocked func(
 }
 
 // payoff tracks whether searching for values to compress is worth its time. It keeps a credit in bytes: what recent
-// batches have saved, minus a charge for their work. It is safe for concurrent use, but may then lose an update.
+// batches have gained, minus a charge for their work. It is safe for concurrent use, but may then lose an update.
 type payoff struct{ credit atomic.Int64 }
 
 // A record is worth looking at if that saves visitCost bytes on average. That is a few percent of the smallest keys.
@@ -207,9 +207,9 @@ const (
 	maxCredit = 256 << 10
 )
 
-func (p *payoff) note(t tally) {
+func (p *payoff) note(t tally, gain int64) {
 	cost := visitCost*max(t.visited, 1) + t.gathered/triedPart
-	p.credit.Store(min(max(p.credit.Load()+t.saved-int64(cost), 0), maxCredit))
+	p.credit.Store(min(max(p.credit.Load()+gain-int64(cost), 0), maxCredit))
 }
 
 func (p *payoff) good() bool { return p.credit.Load() > 0 }

@@ -24,7 +24,7 @@ func (r *throttle) reset() {
 }
 
 func (r *throttle) note(t tally, now clock.Mono) {
-	r.benefit.note(t)
+	r.benefit.note(t, t.saved)
 	if t.saved > 0 && r.benefit.good() {
 		r.gainedAt.Store(now)
 	}
