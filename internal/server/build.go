@@ -74,7 +74,8 @@ func (s *Server) buildStorage() (err error) {
 	}
 	s.host = s.newHost()
 	s.housekeeper.gc = newCollector(s.ks, s.limiter)
-	s.limiter.Measure, s.limiter.Release = (&processMeter{s: s.core}).measure, s.release
+	meter := &processMeter{s: s.core, cgroup: newCgroupReader()}
+	s.limiter.Measure, s.limiter.Release = meter.measure, s.release
 	if err := cmp.Or(s.configureLimiter(), s.tier.configure()); err != nil {
 		return errors.Join(err, s.closeStorage())
 	}

@@ -24,9 +24,11 @@ const unknownMachine = 64 << 30
 type container struct {
 	size           int64  // bytes of RAM, or the limit if that is lower; 0 if unknown
 	limited        bool   // size is a limit
-	statFile       string // for cgroup.Charged; "" outside a container
+	statFile       string // for cgroup.MemoryReader.Charged; "" outside a container
 	chargesSockets bool
 }
+
+func newCgroupReader() *cgroup.MemoryReader { return &cgroup.MemoryReader{FS: vfs.OS("")} }
 
 // minMemoryLimit is the lowest memory-limit in bytes. A lower one probably lacks its unit, and would lock clients out.
 const minMemoryLimit = 32 << 20
@@ -38,7 +40,7 @@ func (s *core) configureLimiter() error {
 	if setting > 0 && setting < minMemoryLimit {
 		return fmt.Errorf("memory-limit must be 0 or at least %dmb", minMemoryLimit>>20)
 	}
-	c := readContainer()
+	c, _ := readContainer(newCgroupReader())
 	s.container.Store(&c)
 	s.host.TotalMemory.Store(c.size)
 	s.host.MemoryLimited.Store(c.limited)
@@ -70,7 +72,7 @@ func (s *Server) followContainer() {
 		proc.ReadCodeSparingly() // once memory is short, even this call could take a minute
 		proc.SplitHeapPages()    // Go also returns pages by itself
 	}
-	if readContainer() != *s.container.Load() && cgroup.Readable(vfs.OS("")) {
+	if c, known := readContainer(s.limitReader); known && c != *s.container.Load() {
 		s.housekeeper.background.StopTheWorld(func(*exec.World) {
 			_ = s.configureLimiter() // the setting has not changed, so it is still valid
 			s.evictor.configure()
@@ -110,6 +112,7 @@ func (s *core) dataFS() vfs.FS { return vfs.BoundedFS{FS: s.opt.FS, Admit: s.adm
 // processMeter implements memory.Limiter.Measure, which never calls it concurrently.
 type processMeter struct {
 	s       *core
+	cgroup  *cgroup.MemoryReader
 	charged int64 // the last result of cgroup.Charged
 	readAt  clock.Mono
 	written int64 // the bytes that sockets and files on a tmpfs had taken at readAt
@@ -137,7 +140,7 @@ func (p *processMeter) measure() int64 {
 	}
 	now := clock.Real.Mono()
 	if now.Sub(p.readAt) >= chargedInterval || s.limiter.Matters(written-p.written) {
-		p.charged, p.readAt, p.written = cgroup.Charged(vfs.OS(""), statFile), now, written
+		p.charged, p.readAt, p.written = p.cgroup.Charged(statFile), now, written
 	}
 	return bytes + p.charged
 }

@@ -31,7 +31,10 @@ func (s *Server) newHost() *stats.Host {
 }
 
 // Memory is how much memory the process can have, in bytes; 0 if that is not known.
-func Memory() int64 { return readContainer().size }
+func Memory() int64 {
+	c, _ := readContainer(newCgroupReader())
+	return c.size
+}
 
 // Network is the server's connections; it implements infocmd.Server.
 func (s *Server) Network() *netio.Server { return s.net }

@@ -26,28 +26,27 @@ func machine() stats.Machine {
 	}
 	m.Free = func() int64 {
 		resident, _ := residentBytes()
-		return min(readContainer().size-resident, availableBytes())
+		return min(Memory()-resident, availableBytes())
 	}
 	return m
 }
 
-// readContainer asks the system what the process may have now.
-func readContainer() (c container) {
+// readContainer asks the system what the process may have now. known is false if it could not read the cgroups.
+func readContainer(r *cgroup.MemoryReader) (c container, known bool) {
 	var i unix.Sysinfo_t
 	if unix.Sysinfo(&i) == nil {
 		c.size = int64(i.Totalram) * int64(i.Unit)
 	}
-	fs := vfs.OS("")
-	for _, limit := range []int64{cgroup.MemoryLimit(fs), addressRoom} {
+	group, known := r.Read()
+	for _, limit := range []int64{group.Limit, addressRoom} {
 		if limit > 0 && limit < c.size {
 			c.size, c.limited = limit, true
 		}
 	}
-	if c.limited || cgroup.Confined(fs) { // any other group may be shared with a whole machine
-		c.statFile = cgroup.StatFile(fs)
-		c.chargesSockets = cgroup.ChargesSockets(fs, c.statFile)
+	if c.limited || group.Confined { // any other group may be shared with a whole machine
+		c.statFile, c.chargesSockets = group.StatFile, group.ChargesSockets
 	}
-	return c
+	return c, known
 }
 
 // availableBytes is how much memory the machine can still provide without swapping, or

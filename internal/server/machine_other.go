@@ -5,6 +5,7 @@ package server
 import (
 	"runtime"
 
+	"sigrun/internal/sys/cgroup"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -18,4 +19,4 @@ func machine() stats.Machine {
 }
 
 // readContainer knows of no container, nor the size of the machine.
-func readContainer() container { return container{} }
+func readContainer(*cgroup.MemoryReader) (c container, known bool) { return c, false }

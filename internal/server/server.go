@@ -39,6 +39,7 @@ import (
 	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/cgroup"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/audit"
@@ -76,7 +77,8 @@ type Server struct {
 	periodic    context.Context // the housekeeper, the governor, the sampler and the watchdog run until it ends
 	endPeriodic context.CancelFunc
 
-	limitReadAt clock.Mono // when the housekeeper has last read the container's limit
+	limitReader *cgroup.MemoryReader // the housekeeper's
+	limitReadAt clock.Mono           // when the housekeeper has last read the container's limit
 
 	loaded   atomic.Bool // the load at the start has finished
 	attempts attempts    // shutdown attempts
@@ -88,7 +90,7 @@ type Server struct {
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
 	c := &core{opt: o, feed: feed.New(0), limiter: &memory.Limiter{}}
-	s := &Server{core: c, supervisor: newSupervisor(o), stopped: make(chan struct{})}
+	s := &Server{core: c, supervisor: newSupervisor(o), limitReader: newCgroupReader(), stopped: make(chan struct{})}
 	s.periodic, s.endPeriodic = context.WithCancel(context.Background())
 	s.housekeeper = newHousekeeper(c, func() {
 		s.shutDownIfAsked()

@@ -27,78 +27,6 @@ const (
 	mount = "/sys/fs/cgroup"
 )
 
-// MemoryLimit is the limit of memory in bytes; 0 if there is none, or none can be known. memory.high kills nobody, but
-// a process without swap all but stands still above it.
-func MemoryLimit(fs vfs.FS) int64 {
-	least := int64(math.MaxInt64)
-	for _, dir := range folders(fs, "memory") {
-		for _, name := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-			if n := numbers(fs, dir, name); len(n) > 0 && n[0] > 0 {
-				least = min(least, n[0])
-			}
-		}
-	}
-	// Version 1 also tells the limit of ancestors that the container cannot see.
-	if n := fields(fs, StatFile(fs), "hierarchical_memory_limit")[0]; n > 0 {
-		least = min(least, n)
-	}
-	if least >= unlimited {
-		return 0
-	}
-	return least
-}
-
-// Readable reports whether the files can be read at all. A process that is out of descriptors sees no limit.
-func Readable(fs vfs.FS) bool { return folders(fs, "memory") != nil }
-
-// Confined reports whether the process sees only a part of a tree of version 2, as in a container. The limits of the
-// groups above cannot be known then.
-func Confined(fs vfs.FS) bool {
-	_, err := fs.Stat(path.Join(mount, "memory.max")) // the real root has no such file
-	return err == nil
-}
-
-// StatFile returns the path of memory.stat in the innermost group that has one, or "".
-func StatFile(fs vfs.FS) string {
-	for _, dir := range folders(fs, "memory") {
-		if _, err := fs.Stat(path.Join(dir, "memory.stat")); err == nil {
-			return path.Join(dir, "memory.stat")
-		}
-	}
-	return ""
-}
-
-// ChargesSockets reports whether the buffers of sockets count against a group's limit, as they do in version 2.
-// statFile is the result of StatFile.
-func ChargesSockets(fs vfs.FS, statFile string) bool {
-	_, err := fs.Stat(path.Join(path.Dir(statFile), "memory.max"))
-	return statFile != "" && err == nil
-}
-
-// Charged returns the bytes that count against a group's limit, belong to no process and cannot be reclaimed: the
-// buffers of sockets, and files on a tmpfs. statFile is the result of StatFile.
-func Charged(fs vfs.FS, statFile string) int64 {
-	bytes := fields(fs, statFile, "sock", "shmem")
-	return bytes[0] + bytes[1]
-}
-
-// fields returns numbers from a file of "name number" lines, and 0 for each that it lacks.
-func fields(fs vfs.FS, file string, names ...string) []int64 {
-	values := make([]int64, len(names))
-	text, _ := vfs.ReadFile(fs, file) // an unreadable file has no lines
-	for line := range strings.Lines(string(text)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if i := slices.Index(names, name); i >= 0 {
-			values[i], _ = num.ParseInt([]byte(value))
-		}
-	}
-	return values
-}
-
-// unlimited is the threshold from which a limit counts as none. For "no limit", cgroup v1 reports MaxInt64 rounded down
-// to the page size, which differs between machines.
-const unlimited = math.MaxInt64 - 1<<20
-
 // CPULimit is how many CPUs the process may keep busy, such as 1.5; 0 if there is no
 // limit, or none can be known.
 func CPULimit(fs vfs.FS) float64 {
@@ -131,12 +59,14 @@ func TasksLeft(fs vfs.FS) int64 {
 }
 
 // folders returns the directories whose limits for a controller may apply to the process: its cgroup and all ancestors.
-func folders(fs vfs.FS, controller string) (dirs []string) {
-	groups, err := vfs.ReadFile(fs, self)
-	if err != nil {
-		return nil
-	}
-	for line := range strings.Lines(string(groups)) {
+func folders(fs vfs.FS, controller string) []string {
+	groups, _ := vfs.ReadFile(fs, self) // an unreadable file names no group
+	return foldersOf(string(groups), controller)
+}
+
+// foldersOf is folders for a given content of /proc/self/cgroup.
+func foldersOf(groups, controller string) (dirs []string) {
+	for line := range strings.Lines(groups) {
 		// Each line is "hierarchy-ID:controllers:path".
 		fields := strings.SplitN(strings.TrimSuffix(line, "\n"), ":", 3)
 		switch {

@@ -3,9 +3,11 @@ package cgroup
 import (
 	"errors"
 	"path"
+	"strings"
 	"testing"
 
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
 )
 
 func TestMemoryLimit(t *testing.T) {
@@ -74,8 +76,9 @@ func TestMemoryLimit(t *testing.T) {
 		}, 4096},
 		{"rubbish", map[string]string{self: "x\n0\n0:\n::\n", mount + "/memory.max": "-5\n"}, 0},
 	} {
-		if got := MemoryLimit(files(t, c.files)); got != c.want {
-			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		r := MemoryReader{FS: files(t, c.files)}
+		if got, _ := r.Read(); got.Limit != c.want {
+			t.Errorf("%s: %d, want %d", c.name, got.Limit, c.want)
 		}
 	}
 }
@@ -130,15 +133,69 @@ func files(t *testing.T, texts map[string]string) vfs.FS {
 }
 
 func TestCharged(t *testing.T) {
-	fs := files(t, map[string]string{
+	r := MemoryReader{FS: files(t, map[string]string{
 		self:                     "0::/a/b\n",
-		mount + "/a/memory.stat": "anon 1\nfile 20\nsock 300\nshmem 4000\nshmem_thp 50000\n",
+		mount + "/a/memory.max":  "8192\n",
+		mount + "/a/memory.stat": "anon 1\nfile 20\nsock 300\nshmem_thp 50000\nshmem 4000\n",
 		mount + "/memory.stat":   "sock 600000\n",
-	})
-	if got := Charged(fs, StatFile(fs)); got != 4300 {
-		t.Errorf("got %d, want 4300", got)
+	})}
+	m, _ := r.Read()
+	if got := r.Charged(m.StatFile); got != 4300 || !m.ChargesSockets {
+		t.Errorf("got %d with %+v, want 4300 and charged sockets", got, m)
 	}
-	if fs := files(t, nil); Charged(fs, StatFile(fs)) != 0 {
-		t.Error("something is charged without a cgroup")
+	r.FS = files(t, nil)
+	if m, ok := r.Read(); ok || r.Charged(m.StatFile) != 0 {
+		t.Errorf("got %+v and %v without a cgroup", m, ok)
+	}
+}
+
+func TestReaderFollowsChanges(t *testing.T) {
+	var r MemoryReader
+	const a, b = mount + "/a/memory.", mount + "/b/memory."
+	for _, step := range []struct {
+		name  string
+		files map[string]string
+		want  Memory
+	}{
+		{
+			"no limit", map[string]string{self: "0::/a\n", a + "max": "max\n", a + "stat": ""},
+			Memory{StatFile: a + "stat", ChargesSockets: true},
+		},
+		{
+			"a first limit", map[string]string{self: "0::/a\n", a + "max": "4096\n", a + "stat": ""},
+			Memory{Limit: 4096, StatFile: a + "stat", ChargesSockets: true},
+		},
+		{
+			"another group",
+			map[string]string{self: "0::/b\n", a + "max": "4096\n", b + "max": "8192\n", b + "stat": ""},
+			Memory{Limit: 8192, StatFile: b + "stat", ChargesSockets: true},
+		},
+		{
+			"a container without a limit",
+			map[string]string{self: "0::/\n", mount + "/memory.max": "max\n", mount + "/memory.stat": ""},
+			Memory{Confined: true, StatFile: mount + "/memory.stat", ChargesSockets: true},
+		},
+	} {
+		r.FS = files(t, step.files)
+		if got, ok := r.Read(); !ok || got != step.want {
+			t.Errorf("%s: got %+v and %v, want %+v", step.name, got, ok, step.want)
+		}
+	}
+}
+
+func TestPollingMakesLittleGarbage(t *testing.T) {
+	stat := strings.Repeat("a_counter 123456789\n", 200)
+	r := MemoryReader{FS: files(t, map[string]string{
+		self: "0::/\n", mount + "/memory.max": "4096\n", mount + "/memory.stat": stat,
+	})}
+	const polls = 100
+	allocated := testkit.Allocated(func() {
+		for range polls {
+			m, _ := r.Read()
+			r.Charged(m.StatFile)
+		}
+	})
+	if perPoll := int(allocated) / polls; perPoll >= len(stat) {
+		t.Errorf("a poll allocates %d bytes, want fewer than the %d of memory.stat", perPoll, len(stat))
 	}
 }

@@ -1,10 +1,10 @@
 package proc
 
 import (
+	"bufio"
 	"bytes"
-	"fmt"
 	"os"
-	"strings"
+	"strconv"
 	"sync"
 	"unsafe"
 
@@ -19,15 +19,36 @@ import (
 // onHeap tells where Go's heap is.
 var onHeap = bytes.Repeat([]byte{0}, 1)
 
-// eachMapping calls f with the addresses and the line of each of the process's mappings, in ascending order.
-func eachMapping(f func(from, to uintptr, line string)) {
-	maps, _ := vfs.ReadFile(vfs.OS(""), "/proc/self/maps") // an unreadable file has no lines
-	for line := range strings.Lines(string(maps)) {
-		var from, to uintptr
-		if _, err := fmt.Sscanf(line, "%x-%x", &from, &to); err == nil {
-			f(from, to, line)
-		}
+// lineBuffers keep an idle server, which reads its mappings every second, from piling up garbage.
+var lineBuffers = sync.Pool{New: func() any { return new([4 << 10]byte) }}
+
+// eachLine calls f with a view of each line of a file. An unreadable file has no lines.
+func eachLine(path string, f func(line []byte)) {
+	file, err := vfs.Open(vfs.OS(""), path)
+	if err != nil {
+		return
 	}
+	defer file.Close()
+	buf := lineBuffers.Get().(*[4 << 10]byte)
+	defer lineBuffers.Put(buf)
+	lines := bufio.NewScanner(file)
+	lines.Buffer(buf[:], bufio.MaxScanTokenSize)
+	for lines.Scan() {
+		f(lines.Bytes())
+	}
+}
+
+// eachMapping calls f with the addresses and the line of each of the process's mappings, in ascending order.
+func eachMapping(f func(from, to uintptr, line []byte)) {
+	eachLine("/proc/self/maps", func(line []byte) {
+		addresses, _, _ := bytes.Cut(line, []byte(" "))
+		first, second, _ := bytes.Cut(addresses, []byte("-"))
+		from, errFrom := strconv.ParseUint(string(first), 16, 64)
+		to, errTo := strconv.ParseUint(string(second), 16, 64)
+		if errFrom == nil && errTo == nil {
+			f(uintptr(from), uintptr(to), line)
+		}
+	})
 }
 
 func advise(from, to, advice uintptr) {
@@ -39,8 +60,8 @@ func ReadCodeSparingly() { readCodeSparingly() }
 
 var readCodeSparingly = sync.OnceFunc(func() {
 	program, _ := os.Readlink("/proc/self/exe")
-	eachMapping(func(from, to uintptr, line string) {
-		if strings.HasSuffix(line, " "+program+"\n") {
+	eachMapping(func(from, to uintptr, line []byte) {
+		if bytes.HasSuffix(line, []byte(" "+program)) {
 			advise(from, to, unix.MADV_RANDOM)
 		}
 	})
@@ -49,13 +70,17 @@ var readCodeSparingly = sync.OnceFunc(func() {
 // SplitHeapPages frees the huge pages of which Go has returned a part. The container pays for all of such a page, which
 // no count shows, and the kernel takes the code away before it takes that.
 func SplitHeapPages() {
-	mode, _ := vfs.ReadFile(vfs.OS(""), "/sys/kernel/mm/transparent_hugepage/enabled")
-	if !bytes.Contains(mode, []byte("[always]")) {
+	always := false
+	eachLine("/sys/kernel/mm/transparent_hugepage/enabled", func(modes []byte) {
+		always = bytes.Contains(modes, []byte("[always]"))
+	})
+	if !always {
 		return
 	}
 	next := uintptr(unsafe.Pointer(&onHeap[0]))
-	eachMapping(func(from, to uintptr, line string) {
-		if from <= next && next < to && strings.Contains(line, " rw-p ") { // the heap grows in adjacent mappings
+	eachMapping(func(from, to uintptr, line []byte) {
+		// The heap grows in adjacent mappings.
+		if from <= next && next < to && bytes.Contains(line, []byte(" rw-p ")) {
 			advise(from, to, unix.MADV_NOHUGEPAGE)
 			advise(from, to, unix.MADV_COLD)
 			next = to
