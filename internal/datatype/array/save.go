@@ -54,7 +54,7 @@ func appendSeek(dst, key []byte, next uint64) []byte {
 func (c chunk) Size() int { return len(c.pack) }
 
 // Release implements value.Part.
-func (c chunk) Release() { bigbuf.Emptied(c.pack) }
+func (c chunk) Release() { bigbuf.Drop(c.pack) }
 
 // WriteRDB implements value.Part.
 func (c chunk) WriteRDB(w *rdb.ModuleWriter) {

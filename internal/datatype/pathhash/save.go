@@ -56,7 +56,7 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 func (e entry) Size() int { return e.size }
 
 // Release implements value.Part.
-func (e entry) Release() { bigbuf.Emptied(e.texts) }
+func (e entry) Release() { bigbuf.Drop(e.texts) }
 
 // WriteRDB implements value.Part.
 func (e entry) WriteRDB(w *rdb.ModuleWriter) {

@@ -41,13 +41,20 @@ func Discard(b []byte) {
 	}
 }
 
-// Emptied returns b, a buffer on the Go heap, for its next use. A long one is not kept. Its pages go back at once,
-// since there may be no room for it beside its successor until a garbage collection.
+// Drop ends the use of b, a buffer on the Go heap. The pages of a long one go back at once, since there may be no room
+// for it beside its successor until a garbage collection.
+func Drop(b []byte) {
+	if cap(b) > offheap.PieceUnit {
+		Discard(b[:cap(b)])
+	}
+}
+
+// Emptied returns b, a buffer on the Go heap, for its next use. It drops a long one.
 func Emptied(b []byte) []byte {
 	if cap(b) <= offheap.PieceUnit {
 		return b[:0]
 	}
-	Discard(b[:cap(b)])
+	Drop(b)
 	return nil
 }
 
