@@ -1,8 +1,7 @@
 package hash
 
 import (
-	"encoding/binary"
-
+	"sigrun/internal/base/lenprefix"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
@@ -25,23 +24,15 @@ func init() {
 
 func appendFlat(dst []byte, o value.Object) (_ []byte, ok bool) {
 	return tableAt(o.Heap, o.Rec.Word()).AppendFlat(dst, func(dst []byte, rec dict.Rec) []byte {
-		b := valueOf(o.Heap, rec).Bytes()
-		return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+		return lenprefix.Append(dst, valueOf(o.Heap, rec).Bytes())
 	})
 }
 
 func restoreFlat(h *offheap.Heap, payload, flat []byte) {
 	t := newRoot(h)
 	t.RestoreFlat(flat, func(field, src []byte) (r offheap.Ref, rest []byte) {
-		b, rest := cutText(src)
+		b, rest := lenprefix.Cut(src)
 		return t.record(field, b, NoExpiry), rest
 	})
 	dict.PutWord(payload, uint64(t.Ref))
-}
-
-// cutText splits src into the field or value that it begins with, and the rest.
-func cutText(src []byte) (text, rest []byte) {
-	n, head := binary.Uvarint(src)
-	src = src[head:]
-	return src[:n:n], src[n:]
 }

@@ -2,6 +2,7 @@ package hash
 
 import (
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/lenprefix"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
@@ -56,8 +57,8 @@ func (r *Reader) Each(visit func(field, v Value) bool) {
 func eachFlat(records []byte, visit func(field, v Value) bool) {
 	for more := true; more && len(records) > 0; {
 		var field, v []byte
-		field, records = cutText(records)
-		v, records = cutText(records)
+		field, records = lenprefix.Cut(records)
+		v, records = lenprefix.Cut(records)
 		more = visit(listpack.TextEntry(field), listpack.TextEntry(v))
 	}
 }

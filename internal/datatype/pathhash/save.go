@@ -1,10 +1,10 @@
 package pathhash
 
 import (
-	"encoding/binary"
 	"iter"
 	"slices"
 
+	"sigrun/internal/base/lenprefix"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/net/resp"
@@ -143,31 +143,21 @@ func (s sorted) CopyPart(path string) value.Part {
 	texts := make([]byte, 0, e.size) // a Value for each would take several times as much as a short field
 	var room listpack.TextBuffer
 	for field, v := range h.Each {
-		texts = appendText(texts, room.Text(field))
-		texts = appendText(texts, room.Text(v))
+		texts = lenprefix.Append(texts, room.Text(field))
+		texts = lenprefix.Append(texts, room.Text(v))
 	}
 	e.texts = texts
 	e.fields = func(yield func(field, v hash.Value) bool) {
 		for rest := texts; len(rest) > 0; {
-			var field, v hash.Value
-			field, rest = cutText(rest)
-			v, rest = cutText(rest)
-			if !yield(field, v) {
+			var field, v []byte
+			field, rest = lenprefix.Cut(rest)
+			v, rest = lenprefix.Cut(rest)
+			if !yield(listpack.TextEntry(field), listpack.TextEntry(v)) {
 				return
 			}
 		}
 	}
 	return e
-}
-
-func appendText(dst, text []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
-}
-
-// cutText undoes appendText.
-func cutText(src []byte) (v hash.Value, rest []byte) {
-	n, head := binary.Uvarint(src)
-	return listpack.TextEntry(src[head:][:n]), src[head:][n:]
 }
 
 // Thaw implements value.Sorted.

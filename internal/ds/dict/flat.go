@@ -1,10 +1,10 @@
 package dict
 
 import (
-	"encoding/binary"
 	"sync/atomic"
 	"unsafe"
 
+	"sigrun/internal/base/lenprefix"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -28,8 +28,7 @@ func (t Root) AppendFlat(dst []byte, more func(dst []byte, rec Rec) []byte) (_ [
 	dst = d.dir.appendGeometry(t.Heap, dst)
 	t.Each(func(r offheap.Ref) bool {
 		rec := At(t.Heap, r)
-		key := rec.Key()
-		dst = append(binary.AppendUvarint(dst, uint64(len(key))), key...)
+		dst = lenprefix.Append(dst, rec.Key())
 		if more != nil {
 			dst = more(dst, rec)
 		}
@@ -49,8 +48,7 @@ func (t Root) RestoreFlat(flat []byte, record func(key, src []byte) (r offheap.R
 	run := room[:0] // the records of one bucket
 	last, ordered := uint64(0), true
 	for len(flat) > 0 {
-		n, head := binary.Uvarint(flat)
-		key, src := flat[head:head+int(n)], flat[head+int(n):]
+		key, src := lenprefix.Cut(flat)
 		next := hashed{hash: Hash(key)}
 		next.ref, flat = record(key, src)
 		if ordered {

@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 
+	"sigrun/internal/base/lenprefix"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/keyspace"
@@ -73,7 +74,7 @@ func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 				use = uint8(t.Age(o))
 			}
 			chunk = binary.AppendUvarint(chunk, uint64(use))
-			chunk = appendField(appendField(chunk, o.Rec.Bytes()), address)
+			chunk = lenprefix.Append(lenprefix.Append(chunk, o.Rec.Bytes()), address)
 			if len(chunk) >= coldChunkSize {
 				write(chunk)
 				chunk = chunk[:empty]
@@ -85,10 +86,6 @@ func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 	}
 	write(nil)
 	return err
-}
-
-func appendField(dst, b []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
 // ColdStats is what LoadCold has found.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"sigrun/internal/base/lenprefix"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/knn"
@@ -52,7 +53,7 @@ const kindBits = 3
 
 func appendCell(dst []byte, field int, kind cellKind, b []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(field)<<kindBits|uint64(kind))
-	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+	return lenprefix.Append(dst, b)
 }
 
 func nextCell(b []byte) (field int, kind cellKind, body, rest []byte) {

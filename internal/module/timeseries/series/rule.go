@@ -3,6 +3,8 @@ package series
 import (
 	"bytes"
 	"math"
+
+	"sigrun/internal/base/lenprefix"
 )
 
 // Rule is a compaction rule. It downsamples a series, the source, into another one, the destination: each bucket of
@@ -83,7 +85,7 @@ func (s Series) EachRule(yield func(r *Rule, key []byte) bool) {
 	keys := s.destinations.all(s.heap)
 	for i := range rules {
 		var key []byte
-		key, keys = cutText(keys)
+		key, keys = lenprefix.Cut(keys)
 		if !yield(&rules[i], key) {
 			return
 		}
@@ -114,7 +116,7 @@ func (s Series) SetLinks(links []Link) {
 	var keys []byte
 	for _, l := range links {
 		rules = append(rules, l.Rule)
-		keys = appendText(keys, l.Key)
+		keys = lenprefix.Append(keys, l.Key)
 	}
 	s.rules.set(s.heap, rules)
 	s.destinations.set(s.heap, keys)
@@ -125,12 +127,12 @@ func (s Series) Source() (key []byte, ok bool) {
 	if s.source.len == 0 {
 		return nil, false
 	}
-	key, _ = cutText(s.source.all(s.heap))
+	key, _ = lenprefix.Cut(s.source.all(s.heap))
 	return key, true
 }
 
 // SetSource copies key.
-func (s Series) SetSource(key []byte) { s.source.set(s.heap, appendText(nil, key)) }
+func (s Series) SetSource(key []byte) { s.source.set(s.heap, lenprefix.Append(nil, key)) }
 
 // ClearSource undoes SetSource.
 func (s Series) ClearSource() { s.source.set(s.heap, nil) }
