@@ -30,6 +30,16 @@ type container struct {
 
 func newCgroupReader() *cgroup.MemoryReader { return &cgroup.MemoryReader{FS: vfs.OS("")} }
 
+// currentContainer keeps the last answer while the cgroups cannot be read. Otherwise a process that is out of
+// descriptors would lose its limit.
+func (s *core) currentContainer(r *cgroup.MemoryReader) container {
+	c, known := readContainer(r)
+	if last := s.container.Load(); !known && last != nil {
+		return *last
+	}
+	return c
+}
+
 // minMemoryLimit is the lowest memory-limit in bytes. A lower one probably lacks its unit, and would lock clients out.
 const minMemoryLimit = 32 << 20
 
@@ -40,7 +50,7 @@ func (s *core) configureLimiter() error {
 	if setting > 0 && setting < minMemoryLimit {
 		return fmt.Errorf("memory-limit must be 0 or at least %dmb", minMemoryLimit>>20)
 	}
-	c, _ := readContainer(newCgroupReader())
+	c := s.currentContainer(newCgroupReader())
 	s.container.Store(&c)
 	s.host.TotalMemory.Store(c.size)
 	s.host.MemoryLimited.Store(c.limited)
@@ -72,7 +82,7 @@ func (s *Server) followContainer() {
 		proc.ReadCodeSparingly() // once memory is short, even this call could take a minute
 		proc.SplitHeapPages()    // Go also returns pages by itself
 	}
-	if c, known := readContainer(s.limitReader); known && c != *s.container.Load() {
+	if s.currentContainer(s.limitReader) != *s.container.Load() {
 		s.housekeeper.background.StopTheWorld(func(*exec.World) {
 			_ = s.configureLimiter() // the setting has not changed, so it is still valid
 			s.evictor.configure()
