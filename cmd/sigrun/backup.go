@@ -20,10 +20,10 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/backup/store"
-	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/report"
 )
 
 const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running server, group or cluster

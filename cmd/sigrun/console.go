@@ -18,7 +18,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/console"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // runConsole serves the web console until a signal ends it.

@@ -18,7 +18,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate"
-	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/shared/deployment"
 )
 
 const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move the data while applications run

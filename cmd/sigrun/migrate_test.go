@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
 )
 
 func TestMigrateStatuses(t *testing.T) {
@@ -62,7 +62,7 @@ func TestMigrateCertificates(t *testing.T) {
 }
 
 func TestURLSelectsADatabase(t *testing.T) {
-	for urls, want := range map[string]verify.Selection{
+	for urls, want := range map[string]dataset.Selection{
 		"redis://a b/":             {},
 		"redis://a/3 b":            {OneDB: true, SourceDB: 3},
 		"a redis://:p%2Fw@b:1/0":   {OneDB: true},

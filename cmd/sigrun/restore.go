@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup"
-	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into the directory of a stopped server
@@ -60,7 +60,7 @@ func (f *pointFlags) define(set *flag.FlagSet) {
 		if len(f.Before) == 0 {
 			f.given++
 		}
-		position, err := archive.ParsePosition(text)
+		position, err := replstream.ParsePosition(text)
 		f.Before = append(f.Before, position)
 		return err
 	})

@@ -17,6 +17,7 @@ const rootName = "./"
 type Deps struct {
 	orders    []order // orders[0] covers every package
 	forbidden []forbiddenPairs
+	private   []string            // folders whose subfolders only they may import
 	tests     []string            // folders that only tests and measurements use
 	modules   map[string][]string // module path → the folders that may import it
 }
@@ -49,6 +50,8 @@ func (d *Deps) add(kind string, words []string) bool {
 	switch {
 	case kind == "order":
 		d.orders = append(d.orders, words)
+	case kind == "private":
+		d.private = append(d.private, words...)
 	case kind == "tests":
 		d.tests = append(d.tests, words...)
 	case kind == "forbid" && arrow > 0:
@@ -153,6 +156,11 @@ func (d *Deps) refuse(file *File, target string) string {
 		bothListed := own != "" && other != ""
 		if bothListed && own != other && otherPosition >= ownPosition {
 			return fmt.Sprintf("%s does not come before %s in deps.txt", other, own)
+		}
+	}
+	for _, owner := range d.private {
+		if strings.HasPrefix(to, owner+"/") && enclosing(owner, from) == "" {
+			return fmt.Sprintf("%s is a part of %s, and private to it", to, owner)
 		}
 	}
 	for _, pairs := range d.forbidden {

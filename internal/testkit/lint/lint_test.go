@@ -39,6 +39,7 @@ order base sys ds
 	storage module ./ ./cmd
 order module/json module/* module/builtin
 forbid storage/feed -> sys/vfs
+private storage/rdb
 tests testkit ./test
 module golang.org/x/sys: sys
 module example.com/check: tests
@@ -65,6 +66,10 @@ func TestImports(t *testing.T) {
 
 		{"storage/aof/a.go", "sigrun/internal/sys/vfs", true},
 		{"storage/feed/a.go", "sigrun/internal/sys/vfs", false},
+
+		{"storage/aof/a.go", "sigrun/internal/storage/rdb", true},
+		{"storage/aof/a.go", "sigrun/internal/storage/rdb/envelope", false},
+		{"storage/rdb/rdbcheck/a.go", "sigrun/internal/storage/rdb/envelope", true},
 
 		{"storage/keyspace/a.go", "sigrun/internal/testkit", false},
 		{"storage/keyspace/a_test.go", "sigrun/test/harness", true},

@@ -20,8 +20,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Job says what to back up, and where to.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/shared/report"
 )
 
 // A restore without options promises the latest state of all data. The checks in this file detect when the store's last

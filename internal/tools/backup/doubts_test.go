@@ -12,8 +12,9 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
@@ -50,7 +51,7 @@ func TestSelectionOfSlotsDoesNotHideAStaleArchive(t *testing.T) {
 	// The stream of another shard shows that the cluster has kept running.
 	id, content := strings.Repeat("a", 40), []byte(repl.Timestamp(now.UnixMilli()))
 	segment := &archive.Segment{
-		Start: archive.Position{ID: id}, End: archive.Position{ID: id, Offset: int64(len(content))},
+		Start: replstream.Position{ID: id}, End: replstream.Position{ID: id, Offset: int64(len(content))},
 		Previous: id, First: now.UnixMilli(), Last: now.UnixMilli(),
 	}
 	testkit.NoError(t, archive.NewStream(s.Store, "main", 2, now).Put(t.Context(), segment, segment.Encode(content)))

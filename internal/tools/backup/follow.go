@@ -13,8 +13,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/report"
 )
 
 const (

@@ -14,8 +14,9 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/follow"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 // baseCheckInterval is the time between two checks that the store still has a shard's base.
@@ -28,15 +29,15 @@ type shardArchiver struct {
 	reconnected event.Wakeup
 
 	// The parent's mutex guards what follows.
-	cluster     string           // the name of the cluster that has last listed the shard
-	announced   []string         // the shard's addresses in the cluster layout
-	members     []string         // the addresses that the shard's own group has named
-	connectedAt string           // the address of the last connection, or ""
-	memberAddr  string           // the announced address of the member that has last answered, or ""
-	lastFailure error            // why the last attempt to connect has failed
-	reminder    report.Reminder  // rate-limits warnings about connection failures
-	start       archive.Position // earliest known position under the current replication ID
-	base        *archive.Period  // nil while the stream has no base
+	cluster     string              // the name of the cluster that has last listed the shard
+	announced   []string            // the shard's addresses in the cluster layout
+	members     []string            // the addresses that the shard's own group has named
+	connectedAt string              // the address of the last connection, or ""
+	memberAddr  string              // the announced address of the member that has last answered, or ""
+	lastFailure error               // why the last attempt to connect has failed
+	reminder    report.Reminder     // rate-limits warnings about connection failures
+	start       replstream.Position // earliest known position under the current replication ID
+	base        *archive.Period     // nil while the stream has no base
 }
 
 func newShardArchiver(s *supervisor, number int) *shardArchiver {
@@ -44,7 +45,7 @@ func newShardArchiver(s *supervisor, number int) *shardArchiver {
 	a.Archiver = follow.Archiver{
 		Owner: a, Shard: number, Store: s.Store, Name: s.Name, SegmentTime: s.segmentTime,
 		StopTimeout: s.Source.Timeout, Out: s.Out,
-		Position: func(file io.Reader) (archive.Position, error) {
+		Position: func(file io.Reader) (replstream.Position, error) {
 			return scanPosition(file, s.Out.Meter("Connecting", report.Keys, 0))
 		},
 	}
@@ -136,7 +137,7 @@ func (a *shardArchiver) checkNewBase(b *archive.Backup) error {
 }
 
 // streamHolds reports whether the stream has a position, or is going to reach it. The caller holds the parent's mutex.
-func (a *shardArchiver) streamHolds(p archive.Position) bool {
+func (a *shardArchiver) streamHolds(p replstream.Position) bool {
 	return p.ID != "" && p.ID == a.start.ID && p.Offset >= a.start.Offset
 }
 
@@ -214,7 +215,7 @@ func (a *shardArchiver) Identify(seed shards.Seed, server *shards.Shard) error {
 }
 
 // Connected implements follow.Owner.
-func (a *shardArchiver) Connected(seed shards.Seed, from, start archive.Position) {
+func (a *shardArchiver) Connected(seed shards.Seed, from, start replstream.Position) {
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	a.connectedAt, a.lastFailure, a.reminder = seed.Addr, nil, report.Reminder{}

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/restore"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/report"
 )
 
 // history is the backups and the archive of one source.

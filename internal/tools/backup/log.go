@@ -16,7 +16,8 @@ import (
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Filter selects effects. A field that is zero allows all.
@@ -42,8 +43,8 @@ type logPrinter struct {
 	specs map[string]*command.Spec
 	names []string // names under which Command is archived; nil for all
 
-	reached archive.Position // how far the stream has been read
-	lines   []string         // output lines waiting for the next timestamp
+	reached replstream.Position // how far the stream has been read
+	lines   []string            // output lines waiting for the next timestamp
 	printed int
 	// A key filter hides FLUSHALL, FLUSHDB and SWAPDB. pendingFlushes counts the hidden commands that await a
 	// timestamp, and flushes those found to be in the time range.
@@ -113,7 +114,7 @@ func (f Filter) inRange(segments []*archive.Segment) []*archive.Segment {
 
 func (p *logPrinter) printStream(ctx context.Context, stream *archive.Stream) (problems error) {
 	segments := p.inRange(stream.Segments)
-	p.reached = archive.Position{ID: segments[0].Start.ID, Offset: segments[0].Start.Offset}
+	p.reached = replstream.Position{ID: segments[0].Start.ID, Offset: segments[0].Start.Offset}
 	var last int64 // latest timestamp seen, in Unix ms
 	err := archive.ReadEach(ctx, segments, func(s *archive.Segment, content []byte, err error) error {
 		if s.End.Offset <= p.reached.Offset { // a second archiver has stored it too
@@ -135,7 +136,7 @@ func (p *logPrinter) printStream(ctx context.Context, stream *archive.Stream) (p
 	return errors.Join(problems, err)
 }
 
-func (p *logPrinter) visit(e *archive.Entry) error {
+func (p *logPrinter) visit(e *replstream.Entry) error {
 	switch {
 	case e.Position.Offset < p.reached.Offset:
 	case e.Time != 0:
@@ -148,7 +149,7 @@ func (p *logPrinter) visit(e *archive.Entry) error {
 
 var databaseCommands = []string{"FLUSHALL", "FLUSHDB", "SWAPDB"}
 
-func (p *logPrinter) visitEffect(e *archive.Entry) {
+func (p *logPrinter) visitEffect(e *replstream.Entry) {
 	name, keys := p.describe(e.Args)
 	withoutSubcommand, _, _ := strings.Cut(name, " ")
 	if p.names != nil && !slices.Contains(p.names, name) && !slices.Contains(p.names, withoutSubcommand) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sigrun/internal/quorum/shards"
-	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/shared/report"
 )
 
 // coverage describes which times of each shard a search of the archive has seen. Its error names what the archive lacks

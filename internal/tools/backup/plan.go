@@ -10,10 +10,10 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/restore"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Request is what a restore has to cover. The zero value is all slots at the latest point.

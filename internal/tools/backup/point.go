@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Point is a state of the data in a store. At most one field is set. The zero value is the latest state, or the backup
@@ -18,7 +19,7 @@ import (
 type Point struct {
 	// Before has the first transactions to leave out, at most one for each shard. The other shards end at the last
 	// timestamp that precedes all of them.
-	Before []archive.Position
+	Before []replstream.Position
 	Until  time.Time // excludes all writes at or after this time
 	// Latest asks for the latest state even if there is a reason to doubt that it has all of the data.
 	Latest bool
@@ -72,7 +73,7 @@ func (h history) find(ctx context.Context, point Point) (periods []archive.Perio
 	return periods, err
 }
 
-func (h history) before(ctx context.Context, ends []archive.Position) (named []archive.Period, err error) {
+func (h history) before(ctx context.Context, ends []replstream.Position) (named []archive.Period, err error) {
 	earliest := int64(math.MaxInt64)
 	for _, end := range ends {
 		p, ok := h.periodBefore(end)
@@ -94,7 +95,7 @@ func (h history) before(ctx context.Context, ends []archive.Position) (named []a
 	return h.until(ctx, earliest, named)
 }
 
-func (h history) periodBefore(end archive.Position) (archive.Period, bool) {
+func (h history) periodBefore(end replstream.Position) (archive.Period, bool) {
 	for _, p := range slices.Backward(h.periods) {
 		if part, ok := p.Before(end); ok {
 			return part, true
@@ -104,7 +105,7 @@ func (h history) periodBefore(end archive.Position) (archive.Period, bool) {
 }
 
 // baseAt returns the base that lies exactly at a position. No segment may have followed that base yet.
-func (h history) baseAt(at archive.Position) (archive.Period, bool) {
+func (h history) baseAt(at replstream.Position) (archive.Period, bool) {
 	for _, b := range h.backups {
 		for _, base := range b.Alone() {
 			if base.End.String() == at.String() && b.Problem == nil {

@@ -11,7 +11,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/shared/report"
 )
 
 // A server may restart empty, or from an old file. The archiver faithfully goes on with that server, so the latest

@@ -10,8 +10,9 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 // scan reads the snapshot of a shard to its end, and describes it. It checks the structure and the server's own
@@ -36,7 +37,7 @@ func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard,
 }
 
 // scanPosition reads a snapshot without keys, and returns its position.
-func scanPosition(file io.Reader, meter *report.Meter) (archive.Position, error) {
+func scanPosition(file io.Reader, meter *report.Meter) (replstream.Position, error) {
 	sink := new(scanSink)
 	_, err := sink.read(file, meter)
 	if err == nil && sink.position.ID == "" {
@@ -51,7 +52,7 @@ type scanSink struct {
 	slots      *hashslot.SlotSet // nil for all
 	lastDB     int
 	unreported int // keys not yet added to the progress meter
-	position   archive.Position
+	position   replstream.Position
 	record     string // the shard record; "" outside a cluster of quorum groups
 }
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Selection identifies the backups in a store that the user has asked for.

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/shared/report"
 )
 
 // addEmpty adds the backup of an empty server, and returns its ID.

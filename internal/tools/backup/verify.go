@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Verify loads the data of a restore to the latest point into scratch servers, one shard after the other. The point

@@ -15,13 +15,13 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/bulk"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/modes"
-	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/format"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/syntax"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // bulkRun is one use of --delete, --expire, --export or --import.
@@ -180,7 +180,7 @@ func (b *bulkRun) confirm(question string) error {
 	}
 	fmt.Fprintf(p.session.ErrOut, "%s (%s, database %d)? [y/N] ", question, p.session.Endpoint, b.job.DB)
 	answer, _ := p.plain.Read() // no input means no
-	if !session.Is([]string{strings.TrimSpace(answer)}, "y", "yes") {
+	if !syntax.Is([]string{strings.TrimSpace(answer)}, "y", "yes") {
 		return errors.New("cancelled; nothing was changed")
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/bulk"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // The options of bulk operations. They are parsed strictly, unlike valkey-cli's, because a typo could delete data.

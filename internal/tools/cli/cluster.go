@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/clustermgr"
+	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
 )
 
@@ -83,4 +86,19 @@ func (p *program) manageCluster() (err error) {
 		return err
 	}
 	return clustermgr.Run(p.session, p.plain.In, o, p.given["--cluster"], p.command)
+}
+
+// CreateCluster runs "cli --cluster create" with a login. Its output is shown only if it fails, as the error.
+func CreateCluster(login client.Endpoint, addresses []string, replicas int) error {
+	options := clustermgr.Defaults()
+	options.Yes = true
+	options.Replicas = replicas
+
+	var report strings.Builder
+	s := &session.Session{Endpoint: login, Out: &report, ErrOut: &report}
+	if err := clustermgr.Run(s, nil, options, "create", addresses); err != nil {
+		s.Report(err)
+		return errors.New(strings.TrimSpace(report.String()))
+	}
+	return nil
 }

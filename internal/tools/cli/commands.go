@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
 	"sigrun/internal/tools/cli/terminal"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // newShell returns a shell with the console that suits the standard streams.
@@ -45,7 +46,7 @@ func (p *program) runCommand() error {
 		return nil
 	}
 
-	if err == session.ErrNeedlessPassword && session.Is(p.command, "ping") { // health checks give one in any case
+	if err == session.ErrNeedlessPassword && syntax.Is(p.command, "ping") { // health checks give one in any case
 		s.Endpoint.Password = ""
 		err = s.Connect(ctx)
 	}
@@ -99,9 +100,9 @@ func (p *program) completeCommand() error {
 
 // takesText reports whether the word after these is a program or a document. Any other value may be binary.
 func takesText(words []string) bool {
-	return session.Is(words, "function load", "script load") ||
-		session.Is(words, "eval", "eval_ro") && len(words) == 1 ||
-		session.Is(words, "json.set", "json.merge") && len(words) == 3
+	return syntax.Is(words, "function load", "script load") ||
+		syntax.Is(words, "eval", "eval_ro") && len(words) == 1 ||
+		syntax.Is(words, "json.set", "json.merge") && len(words) == 3
 }
 
 func readFile(path string) (string, error) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // hinter returns the function that gives the hint for a line.

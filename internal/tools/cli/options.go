@@ -10,9 +10,9 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/clustermgr"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/modes"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/format"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // options is the command line.

@@ -11,9 +11,9 @@ import (
 
 	"sigrun/internal/tools/backup"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/report"
 )
 
 // This file has the endpoints of the Backups screen. None of them accepts a location or a node, returns the data in a

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/tools/bulk"
 	"sigrun/internal/tools/console/policy"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // A bulk job runs inside one request, so it ends when the tab closes. That request streams the file of an import or an

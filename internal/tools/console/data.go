@@ -10,7 +10,8 @@ import (
 
 	"sigrun/internal/tools/console/decode"
 	"sigrun/internal/tools/console/keys"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // This file has the endpoints that read and change data.
@@ -30,7 +31,7 @@ func (r *request) run(in runRequest) (any, error) {
 }
 
 type treeRequest struct {
-	keys.Filter
+	bulk.Filter
 	Fresh bool
 }
 
@@ -39,7 +40,7 @@ func (r *request) tree(in treeRequest) (any, error) {
 }
 
 type listRequest struct {
-	keys.Filter
+	bulk.Filter
 	Prefix *gateway.Bytes
 	From   keys.Position
 }

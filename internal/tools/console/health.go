@@ -12,10 +12,10 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/console/findings"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // This file has the endpoints that report the status of the session and its servers.

@@ -9,10 +9,11 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/cli/syntax"
 	"sigrun/internal/tools/console/keys"
-	"sigrun/internal/tools/gateway"
 	"sigrun/internal/tools/reference"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 func (r *request) reference(struct{}) (any, error) {
@@ -94,7 +95,7 @@ func (r *request) names(t gateway.Target, m syntax.Match, prefix string) (names 
 			indexes, _ := r.session.gateway.Do(r.ctx, t, "FT._LIST")
 			names = indexes.Texts()
 		case arg.Type == command.ArgKey:
-			filter := keys.Filter{Target: t, Separator: ":", Match: gateway.Bytes(prefixes.Glob(prefix, ":") + "*")}
+			filter := bulk.Filter{Target: t, Separator: ":", Match: gateway.Bytes(prefixes.Glob(prefix, ":") + "*")}
 			page, _ := keys.List(r.ctx, r.session.gateway, filter, nil, keys.Position{})
 			for _, k := range cmp.Or(page, &keys.Page{}).Keys {
 				names = append(names, string(k.Name))

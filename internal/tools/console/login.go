@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // link is the token that signs in once. It is safe for concurrent use.

@@ -12,11 +12,11 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/tools/cli/pretty"
-	"sigrun/internal/tools/cli/syntax"
 	"sigrun/internal/tools/console/policy"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
+	"sigrun/internal/tools/shared/topology"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"sigrun/internal/tools/console/keys"
 	"sigrun/internal/tools/console/policy"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // The headers of a request. The token does not go into Authorization, which a proxy in front may need for itself.

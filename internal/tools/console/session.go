@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/tools/console/keys"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/topology"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/gateway"
 	"sigrun/internal/tools/reference"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // setting is a row of the Settings screen. Of a setting that Sigrun does not know, the description has only the name.

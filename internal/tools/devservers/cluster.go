@@ -2,16 +2,13 @@ package devservers
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 
 	"sigrun/internal/cluster/nodesconf"
-	"sigrun/internal/tools/cli/clustermgr"
-	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli"
 )
 
 // ClusterUsage is the help text of "sigrun cluster". It takes the name of the program.
@@ -125,23 +122,12 @@ func (n *node) servesCluster() bool {
 	return n.info["cluster_state"] == "ok" && n.info["loading"] != "1" && n.info["master_link_status"] != "down"
 }
 
-// create runs "cli --cluster create". Its output is shown only if it fails, as the error.
 func create(nodes []*node, replicas int) error {
 	var addresses []string
 	for _, n := range nodes {
 		addresses = append(addresses, n.endpoint.Addr)
 	}
-	options := clustermgr.Defaults()
-	options.Yes = true
-	options.Replicas = replicas
-
-	var report strings.Builder
-	s := &session.Session{Endpoint: nodes[0].endpoint, Out: &report, ErrOut: &report}
-	if err := clustermgr.Run(s, nil, options, "create", addresses); err != nil {
-		s.Report(err)
-		return errors.New(strings.TrimSpace(report.String()))
-	}
-	return nil
+	return cli.CreateCluster(nodes[0].endpoint, addresses, replicas)
 }
 
 func (c *cluster) announce(out io.Writer, nodes []*node) {

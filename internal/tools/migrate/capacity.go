@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // This file has the rules about what the target can hold.

@@ -9,9 +9,10 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/verify"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/topology"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // The values of Report.Method.
@@ -131,7 +132,7 @@ func (c *checker) summarize(ctx context.Context) error {
 	return nil
 }
 
-func (s *side) summary(selection verify.Selection) Summary {
+func (s *side) summary(selection dataset.Selection) Summary {
 	sum := Summary{
 		Address:   s.Addr,
 		Version:   topology.Version(s.primaries[0].info),

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // commandTable holds replies of COMMAND INFO by name. It is empty if the server would not say.

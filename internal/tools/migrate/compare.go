@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/topology"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // Verify compares the data of two deployments. A node stands for its whole cluster, unless both nodes belong to the

@@ -13,9 +13,9 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/copier"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 const (

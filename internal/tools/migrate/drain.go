@@ -11,7 +11,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // A client keeps its connection when a name in DNS or a load balancer changes, and most clients also keep it when their

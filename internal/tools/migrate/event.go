@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // Step names a part of a migration.

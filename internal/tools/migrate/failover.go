@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 var errInDoubt = errors.New("the outcome of the failover is unknown; send the source FAILOVER ABORT, then ROLE to " +

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/settings"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/settings"
 )
 
 // A source that cannot become a replica is fenced instead: it refuses writes because it wants more replicas than

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // job is what all steps share.

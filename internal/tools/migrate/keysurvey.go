@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // typeSample is the least number of keys that the checks look at.
@@ -59,7 +59,7 @@ func (s *keySurvey) add(db int, key, kind string) {
 	s.seen++
 	s.bySlot[hashslot.Slot([]byte(key))]++
 	s.types[kind]++
-	if s.types[kind] <= keycopy.DumpBatch {
+	if s.types[kind] <= dataset.DumpBatch {
 		s.examples[db] = append(s.examples[db], key)
 	}
 }
@@ -101,7 +101,7 @@ func (c *checker) surveyKeys(ctx context.Context) error {
 func (c *checker) addSurvey(s *keySurvey) {
 	for kind, count := range s.types {
 		c.Types[kind] += count
-		if !verify.Comparable(kind) {
+		if !dataset.IsKnownType(kind) {
 			c.gaps.AddUnknownType(kind)
 		}
 	}

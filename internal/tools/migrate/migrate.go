@@ -19,8 +19,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/migrate/copier"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // method is a way to move the data.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
 )
 
 // Side is the source or the target: a server, or any member of a deployment.
@@ -33,7 +33,7 @@ func (s Side) hostPort() (host, port string) {
 // Options describe a migration or a comparison.
 type Options struct {
 	Source, Target Side
-	Selection      verify.Selection
+	Selection      dataset.Selection
 
 	Sample   int           // compare about this many keys; 0 for all
 	Timeout  time.Duration // how long a server may be silent or make no progress; positive

@@ -9,8 +9,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // replicator moves data by making the target a replica of the source.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/shared/deployment"
 )
 
 func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"] == b["run_id"] }

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/verify"
 )
 
 const (
@@ -149,7 +150,7 @@ func (s *scanProof) worthCopying(
 		}
 		before, tried := s.recopied[dbKey{db, key}]
 		copiedInVain := tried && before.SameSource(mismatch)
-		if copiedInVain || !verify.Comparable(mismatch.Kind()) {
+		if copiedInVain || !dataset.IsKnownType(mismatch.Kind()) {
 			mismatch.AddTo(gaps)
 			delete(found, key)
 		} else if s.recopied != nil {

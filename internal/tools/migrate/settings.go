@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 type setting struct{ name, value string }

@@ -7,7 +7,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/scripts"
-	"sigrun/internal/tools/migrate/settings"
+	"sigrun/internal/tools/shared/settings"
 )
 
 // This file compares and copies what applications rely on beside the data: users, settings and cached scripts.

@@ -12,9 +12,9 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // side is the source or the target, with its servers as they were last found.

@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // awaitStandbys waits until replicas of the target have the copy too. A failover could otherwise lose far more than the

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // serverFacts holds the facts that the checks need about one server. A reply holds an error if the server refused the

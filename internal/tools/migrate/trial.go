@@ -6,9 +6,8 @@ import (
 	"slices"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // tryTarget offers the source's keys and function libraries to the target, and stores nothing there. A fenced target
@@ -38,7 +37,7 @@ func (c *checker) tryTarget(ctx context.Context, reopened *fence) error {
 }
 
 func (c *checker) tryPair(ctx context.Context, p pair) error {
-	trial := keycopy.NewTrial(p.Target, p.to.info, p.Slots)
+	trial := dataset.NewTrial(p.Target, p.to.info, p.Slots)
 	switch err := c.tryKeys(ctx, p, trial); {
 	case err == nil:
 	case ctx.Err() != nil:
@@ -51,7 +50,7 @@ func (c *checker) tryPair(ctx context.Context, p pair) error {
 
 	skipsUnknownTypes := c.Method != byReplication || p.to.setting("rdb-skip-modules") == "yes"
 	for _, kind := range slices.Sorted(maps.Keys(trial.Unsupported)) {
-		if verify.Comparable(kind) || !skipsUnknownTypes {
+		if dataset.IsKnownType(kind) || !skipsUnknownTypes {
 			c.refuse("The copy would fail: %v.", trial.Unsupported[kind])
 		}
 	}
@@ -63,7 +62,7 @@ func (c *checker) tryPair(ctx context.Context, p pair) error {
 
 // tryKeys tries all keys if the user asks for a check, or the target has data to lose. Otherwise the copy itself is the
 // trial, and some keys of each type are enough.
-func (c *checker) tryKeys(ctx context.Context, p pair, trial *keycopy.Trial) error {
+func (c *checker) tryKeys(ctx context.Context, p pair, trial *dataset.Trial) error {
 	try := func(db int, keys []string) error {
 		_, err := trial.TryKeys(ctx, p.Source, p.Selection.TargetOf(db), keys)
 		return err
@@ -83,7 +82,7 @@ func (c *checker) tryKeys(ctx context.Context, p pair, trial *keycopy.Trial) err
 	return nil
 }
 
-func (c *checker) tryLibraries(ctx context.Context, source *remote.Conn, trial *keycopy.Trial) error {
+func (c *checker) tryLibraries(ctx context.Context, source *remote.Conn, trial *dataset.Trial) error {
 	libraries, err := source.Libraries(ctx)
 	for _, code := range libraries {
 		if err == nil {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Sigrun can hold far more than Valkey or Redis with the same maxmemory, because it compresses values and moves them to

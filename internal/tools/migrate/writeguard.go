@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // commandCounts has numbers of calls by the command's name in lower case.

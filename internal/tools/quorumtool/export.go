@@ -18,8 +18,8 @@ import (
 	"sigrun/internal/server"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/topology"
 )
 
 func (t tool) export(f *folder.Folder, args []string) (complete bool, err error) {
@@ -166,9 +166,9 @@ func lastRecord(units, record []byte) []byte {
 	if !bytes.Contains(units, []byte("RECORD")) {
 		return record
 	}
-	scanner := archive.NewScanner(archive.Position{})
+	scanner := replstream.NewScanner(replstream.Position{})
 	for {
-		var e archive.Entry
+		var e replstream.Entry
 		ok, _ := scanner.Next(units[scanner.Offset():], &e)
 		if !ok { // the units have been applied, so this is their end
 			return record

@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module/builtin"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 //go:embed text

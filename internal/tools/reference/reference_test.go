@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // sections returns the sections of the given kinds, from all files.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/test/harness"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/test/harness"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/cli/pretty"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 var (

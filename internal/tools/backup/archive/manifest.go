@@ -27,6 +27,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 // manifestFormat is the version of the manifests that this release writes. Version 1 is a subset: such a backup is not
@@ -73,7 +74,7 @@ type Shard struct {
 	Size      int64    `json:"size"`      // stored file size, in bytes
 	SHA256    string   `json:"sha256"`    // checksum of the stored file
 	// Position is where the snapshot lies in the server's replication stream. It is zero if that is unknown.
-	Position Position `json:"position,omitzero"`
+	Position replstream.Position `json:"position,omitzero"`
 	// Time is the server's time just before the snapshot, in milliseconds since the epoch. It is 0 if that is unknown.
 	Time int64 `json:"time,omitempty"`
 	// Members has the addresses of the server's quorum group. They lead a restarted archiver to the shard.
@@ -229,3 +230,5 @@ func isOurs(name string) bool {
 	_, _ = fmt.Sscanf(name, shardFile, &number) // on a parse error, the comparison below fails
 	return name == manifestFile || name == fmt.Sprintf(shardFile, number)
 }
+
+func isHex(text string) bool { return text != "" && strings.Trim(text, "0123456789abcdef") == "" }

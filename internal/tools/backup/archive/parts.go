@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/quorum/shards"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 // The shards of a cluster of groups have a stream each, and no common order. If slots were moving, the ends that a
@@ -48,14 +49,6 @@ type release struct {
 	time   int64 // the last timestamp in the period before
 }
 
-// Record returns the new record of the shard, or nil if the entry is another command.
-func (e *Entry) Record() []byte {
-	if len(e.Args) == 3 && command.Is(e.Args[0], "quorum") && command.Is(e.Args[1], "record") {
-		return e.Args[2]
-	}
-	return nil
-}
-
 // RestoreChannel is where a restore into running servers publishes its options before it writes, and an empty message
 // once it has succeeded. A message changes no data, but is archived. So the archive tells if its end is half a restore.
 const RestoreChannel = "__sigrun__:restore"
@@ -76,7 +69,7 @@ func arePointOptions(text string) bool {
 	return true
 }
 
-func (e *Entry) isRestoreMessage() bool {
+func isRestoreMessage(e *replstream.Entry) bool {
 	isMessage := len(e.Args) == 3 && command.Is(e.Args[0], "publish")
 	return isMessage && string(e.Args[1]) == RestoreChannel && arePointOptions(string(e.Args[2]))
 }
@@ -103,7 +96,7 @@ func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
 			return err
 		}
 		s.Time = max(s.Time, segment.First)
-		_, err = segment.Scan(content, func(e *Entry) error {
+		_, err = segment.Scan(content, func(e *replstream.Entry) error {
 			if at := e.Position.Offset; at < from || at >= p.End.Offset {
 				return nil
 			}
@@ -119,9 +112,9 @@ func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
 	return s, err
 }
 
-func (s *ShardState) visit(e *Entry) error {
+func (s *ShardState) visit(e *replstream.Entry) error {
 	s.Time = max(s.Time, e.Time)
-	if e.isRestoreMessage() {
+	if isRestoreMessage(e) {
 		s.OpenRestore = string(e.Args[2])
 	}
 	if e.Record() == nil {

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 const travellingSlot = 0
@@ -16,7 +17,7 @@ const travellingSlot = 0
 type journey struct {
 	streams [3]*recorder
 	records [3]shards.Record
-	cuts    [3][]Position // the base of each stream, and the end of each record
+	cuts    [3][]replstream.Position // the base of each stream, and the end of each record
 	// complete says for each position whether the shard has all keys of the slot there.
 	complete [3]map[int64]bool
 }
@@ -26,7 +27,7 @@ func newJourney(t *testing.T) *journey {
 	j.records[0].Slots = *hashslot.All()
 	for i := range j.streams {
 		r := newRecorder(t)
-		j.streams[i], j.cuts[i], j.complete[i] = r, []Position{r.at}, map[int64]bool{r.at.Offset: i == 0}
+		j.streams[i], j.cuts[i], j.complete[i] = r, []replstream.Position{r.at}, map[int64]bool{r.at.Offset: i == 0}
 		r.base("")
 		r.add(idA, "PING 1")
 	}

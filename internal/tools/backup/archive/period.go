@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"sigrun/internal/tools/shared/replstream"
 )
 
 // Period is what can be restored from one shard of a backup: each position from Start to End.
@@ -13,7 +15,7 @@ type Period struct {
 	Shard      int        // index in Base.Shards
 	Stream     *Stream    // nil if the period is only its base
 	Segments   []*Segment // each continues the one before, and the first holds Start
-	Start, End Position
+	Start, End replstream.Position
 }
 
 // Alone returns a period without segments for each shard of the backup.
@@ -34,7 +36,7 @@ func Periods(backups []*Backup, streams []*Stream) (periods []Period) {
 			continue
 		}
 		for _, alone := range b.Alone() {
-			best := Period{End: Position{Offset: -1}}
+			best := Period{End: replstream.Position{Offset: -1}}
 			for _, s := range streams {
 				if p, ok := s.periodFrom(alone.Start); ok && p.End.Offset >= best.End.Offset {
 					best = p
@@ -50,7 +52,7 @@ func Periods(backups []*Backup, streams []*Stream) (periods []Period) {
 	return periods
 }
 
-func (s *Stream) periodFrom(start Position) (p Period, ok bool) {
+func (s *Stream) periodFrom(start replstream.Position) (p Period, ok bool) {
 	first := slices.IndexFunc(s.Segments, func(segment *Segment) bool { return segment.holds(start) })
 	if first < 0 {
 		return Period{}, false
@@ -80,7 +82,7 @@ func (p Period) LastTimestamp(ctx context.Context) (time int64, err error) {
 	if last < 0 {
 		return 0, nil
 	}
-	_, err = p.Segments[last].Entries(ctx, func(e *Entry) error {
+	_, err = p.Segments[last].Entries(ctx, func(e *replstream.Entry) error {
 		if e.Position.Offset < p.End.Offset {
 			time = max(time, e.Time)
 		}
@@ -106,12 +108,12 @@ func (p Period) Times() (first, last int64) {
 
 // Before returns the part of the period that ends at a position, and reports whether the period has that position. Only
 // a replay shows whether a transaction begins there.
-func (p Period) Before(end Position) (Period, bool) {
+func (p Period) Before(end replstream.Position) (Period, bool) {
 	i := slices.IndexFunc(p.Segments, func(s *Segment) bool { return s.holds(end) })
 	if i < 0 || end.Offset < p.Start.Offset {
 		return Period{}, false
 	}
-	p.Segments, p.End = p.Segments[:i+1], Position{ID: p.Segments[i].End.ID, Offset: end.Offset}
+	p.Segments, p.End = p.Segments[:i+1], replstream.Position{ID: p.Segments[i].End.ID, Offset: end.Offset}
 	return p, true
 }
 
@@ -125,8 +127,8 @@ func (p Period) Until(ctx context.Context, time int64) (part Period, ok bool, er
 		if s.First == 0 || s.First >= time {
 			continue
 		}
-		var end Position
-		_, err := s.Entries(ctx, func(e *Entry) error {
+		var end replstream.Position
+		_, err := s.Entries(ctx, func(e *replstream.Entry) error {
 			if e.Time >= time {
 				return errFound
 			}
@@ -149,14 +151,14 @@ var ErrNoBoundary = errors.New("no transaction begins at that position")
 
 // Replay calls visit for each entry from Start to End, and flush at the end of each segment. The arguments of the
 // entries stay valid until then.
-func (p Period) Replay(ctx context.Context, visit func(*Entry) error, flush func(*Segment) error) error {
+func (p Period) Replay(ctx context.Context, visit func(*replstream.Entry) error, flush func(*Segment) error) error {
 	reached := p.Start.Offset
 	err := ReadEach(ctx, p.Segments, func(s *Segment, content []byte, err error) error {
 		if err != nil {
 			return err
 		}
 		from, found := reached, false
-		end, err := s.Scan(content, func(e *Entry) error {
+		end, err := s.Scan(content, func(e *replstream.Entry) error {
 			reached = e.Position.Offset
 			found = found || reached == from
 			switch {

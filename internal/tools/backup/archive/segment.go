@@ -16,6 +16,7 @@ import (
 
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 // The file of a segment is a Zstandard frame with the bytes of the stream, and then a skippable frame (RFC 8878) with
@@ -39,7 +40,7 @@ const SegmentSize = 8 << 20
 
 // Segment is a part of a replication stream. It has whole transactions, and is not empty.
 type Segment struct {
-	Start, End Position // same replication ID; for End.DB of a listed segment, see ReadEnd
+	Start, End replstream.Position // same replication ID; for End.DB of a listed segment, see ReadEnd
 	// Previous is the replication ID of the preceding segment. It differs from Start.ID after a restart or a failover;
 	// the server has then confirmed that both histories agree up to Start.
 	Previous string
@@ -54,12 +55,12 @@ type Segment struct {
 func (s *Segment) Size() int64 { return s.End.Offset - s.Start.Offset }
 
 // holds reports whether p lies within the segment or at one of its ends.
-func (s *Segment) holds(p Position) bool {
+func (s *Segment) holds(p replstream.Position) bool {
 	return p.ID != "" && strings.HasPrefix(s.Start.ID, p.ID) && s.Start.Offset <= p.Offset && p.Offset <= s.End.Offset
 }
 
 // Continues reports whether the segment has the bytes that follow p. Those of two archivers may overlap.
-func (s *Segment) Continues(p Position) bool {
+func (s *Segment) Continues(p replstream.Position) bool {
 	branches := s.Previous == p.ID && s.Start.Offset == p.Offset
 	return branches || s.holds(p) && p.Offset < s.End.Offset
 }
@@ -162,37 +163,37 @@ func (s *Segment) Read(ctx context.Context) ([]byte, error) {
 func (s *Segment) isEncrypted() bool { return strings.HasSuffix(s.file.Name, encryptedSuffix) }
 
 // ReadEnd returns End with its database. It needs no key, and its errors are those of Read.
-func (s *Segment) ReadEnd(ctx context.Context) (Position, error) {
+func (s *Segment) ReadEnd(ctx context.Context) (replstream.Position, error) {
 	if s.isEncrypted() {
 		return s.End, nil
 	}
-	return s.Entries(ctx, func(*Entry) error { return nil })
+	return s.Entries(ctx, func(*replstream.Entry) error { return nil })
 }
 
 // Scan calls visit for each entry in content, which Read has returned. It returns the position at the end, or the
 // first error of visit.
-func (s *Segment) Scan(content []byte, visit func(*Entry) error) (Position, error) {
-	scanner := NewScanner(s.Start)
-	var e Entry
+func (s *Segment) Scan(content []byte, visit func(*replstream.Entry) error) (replstream.Position, error) {
+	scanner := replstream.NewScanner(s.Start)
+	var e replstream.Entry
 	for scanner.Whole.Offset < s.End.Offset {
 		switch ok, err := scanner.Next(content[scanner.Offset()-s.Start.Offset:], &e); {
 		case err != nil:
-			return Position{}, s.damaged(err)
+			return replstream.Position{}, s.damaged(err)
 		case !ok:
-			return Position{}, s.damaged(errors.New("it ends within a transaction or a command"))
+			return replstream.Position{}, s.damaged(errors.New("it ends within a transaction or a command"))
 		}
 		if err := visit(&e); err != nil {
-			return Position{}, err
+			return replstream.Position{}, err
 		}
 	}
 	return scanner.Whole, nil
 }
 
 // Entries reads the segment, calls visit for each entry, and returns the position at the end.
-func (s *Segment) Entries(ctx context.Context, visit func(*Entry) error) (Position, error) {
+func (s *Segment) Entries(ctx context.Context, visit func(*replstream.Entry) error) (replstream.Position, error) {
 	content, err := s.Read(ctx)
 	if err != nil {
-		return Position{}, err
+		return replstream.Position{}, err
 	}
 	return s.Scan(content, visit)
 }

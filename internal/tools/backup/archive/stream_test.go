@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 var idA, idB = strings.Repeat("a", 40), strings.Repeat("b", 40)
@@ -32,13 +33,13 @@ type recorder struct {
 	*testing.T
 	store  Store
 	stream *Stream
-	at     Position
+	at     replstream.Position
 	keys   int64 // key count for the next base backup
 }
 
 func newRecorder(t *testing.T) *recorder {
 	s := onDisk(t.TempDir())
-	return &recorder{t, s, NewStream(s, "main", 1, time.Now()), Position{ID: idA, Offset: 100}, 1}
+	return &recorder{t, s, NewStream(s, "main", 1, time.Now()), replstream.Position{ID: idA, Offset: 100}, 1}
 }
 
 // add stores a segment that continues the stream as the history id.
@@ -46,9 +47,9 @@ func (r *recorder) add(id, text string) {
 	content := commands(text)
 	s := &Segment{Start: r.at, Previous: r.at.ID}
 	s.Start.ID = id
-	s.End = Position{ID: id, Offset: r.at.Offset + int64(len(content))}
+	s.End = replstream.Position{ID: id, Offset: r.at.Offset + int64(len(content))}
 	var err error
-	r.at, err = s.Scan(content, func(e *Entry) error {
+	r.at, err = s.Scan(content, func(e *replstream.Entry) error {
 		if s.First == 0 {
 			s.First = e.Time
 		}
@@ -81,7 +82,7 @@ func (r *recorder) periods() []Period {
 func (r *recorder) expect(p Period, want string) {
 	r.Helper()
 	var got []string
-	err := p.Replay(r.Context(), func(e *Entry) error {
+	err := p.Replay(r.Context(), func(e *replstream.Entry) error {
 		if e.IsEffect {
 			got = append(got, strconv.Itoa(e.DB)+string(e.Args[1]))
 		}
@@ -153,7 +154,7 @@ func TestPeriodEndsAtATimeOrAPosition(t *testing.T) {
 	r.expect(part, "0b 0c 0d")
 	transaction.Offset += int64(len(commands("MULTI;DEL e")))
 	part, _ = p.Before(transaction)
-	err := part.Replay(t.Context(), func(*Entry) error { return nil }, func(*Segment) error { return nil })
+	err := part.Replay(t.Context(), func(*replstream.Entry) error { return nil }, func(*Segment) error { return nil })
 	if err != ErrNoBoundary {
 		t.Fatalf("Replay to a position within a transaction = %v, want ErrNoBoundary", err)
 	}
@@ -188,7 +189,7 @@ func TestSparedBackupKeepsOnlyAStreamThatHasEnded(t *testing.T) {
 		r.add(idA, "DEL a")
 		r.add(idA, "DEL b")
 		if serverIsLost {
-			r.stream, r.at = NewStream(r.store, "main", 1, time.Now()), Position{ID: idB}
+			r.stream, r.at = NewStream(r.store, "main", 1, time.Now()), replstream.Position{ID: idB}
 		}
 		r.keys = 10
 		newest := r.base("DEL c")
@@ -242,7 +243,7 @@ func TestEncryptedSegmentTellsItsEndWithoutAKey(t *testing.T) {
 
 func TestAnyDamageToASegmentIsNoticed(t *testing.T) {
 	content := commands("SET k v;PING 10")
-	s := &Segment{Start: Position{ID: idA}, End: Position{ID: idA, Offset: int64(len(content))}, Previous: idA}
+	s := &Segment{Start: position{ID: idA}, End: position{ID: idA, Offset: int64(len(content))}, Previous: idA}
 	file := s.Encode(content)
 	for i := range file {
 		flipped := slices.Clone(file)
@@ -262,7 +263,7 @@ func TestAnyDamageToASegmentIsNoticed(t *testing.T) {
 // FuzzSegment reads any name, any file, any frame behind a valid checksum, and any content in a valid frame.
 func FuzzSegment(f *testing.F) {
 	for _, text := range []string{"SET k v", "SELECT 3;MULTI;DEL a;EXEC;PING 5", "MULTI;MULTI", "EXEC", "SELECT -1"} {
-		s := &Segment{Start: Position{ID: idA}, End: Position{Offset: int64(len(commands(text)))}, Previous: idB}
+		s := &Segment{Start: position{ID: idA}, End: position{Offset: int64(len(commands(text)))}, Previous: idB}
 		f.Add(s.name(), commands(text))
 		f.Add(s.name(), encoder().EncodeAll(commands(text), nil))
 	}
@@ -274,7 +275,7 @@ func FuzzSegment(f *testing.F) {
 				}
 			}
 		}
-		s := &Segment{End: Position{Offset: int64(len(data))}}
+		s := &Segment{End: replstream.Position{Offset: int64(len(data))}}
 		if content, err := s.decode(s.Encode(data)); err != nil || !bytes.Equal(content, data) {
 			t.Fatalf("decode = %q, %v, want %q", content, err, data)
 		}
@@ -285,10 +286,10 @@ func FuzzSegment(f *testing.F) {
 // checkScan compares a scan of the whole content with one that gets a byte at a time.
 func checkScan(t *testing.T, s *Segment, content []byte) {
 	var whole, piecemeal []byte
-	note := func(notes []byte, e *Entry) []byte {
+	note := func(notes []byte, e *replstream.Entry) []byte {
 		return append(resp.AppendCommand(notes, e.Args...), e.Position.String()+strconv.Itoa(e.DB)...)
 	}
-	end, err := s.Scan(content, func(e *Entry) error {
+	end, err := s.Scan(content, func(e *replstream.Entry) error {
 		whole = note(whole, e)
 		return nil
 	})
@@ -298,9 +299,9 @@ func checkScan(t *testing.T, s *Segment, content []byte) {
 		}
 		return
 	}
-	scanner := NewScanner(s.Start)
+	scanner := replstream.NewScanner(s.Start)
 	for i := range content {
-		var e Entry
+		var e replstream.Entry
 		ok, err := scanner.Next(content[scanner.Offset()-s.Start.Offset:i+1], &e)
 		testkit.NoError(t, err)
 		if ok {
@@ -311,3 +312,5 @@ func checkScan(t *testing.T, s *Segment, content []byte) {
 		t.Fatalf("the scans differ:\n%q\n%q", whole, piecemeal)
 	}
 }
+
+type position = replstream.Position

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 // readSize is the minimum buffer space for one read, in bytes.
@@ -18,16 +19,16 @@ type cutter struct {
 	stream   *archive.Stream
 	recorded func(record []byte) // see Owner.Recorded
 
-	previous    string           // replication ID at the end of the last segment
-	start       archive.Position // stream position of pending[0]
-	pending     []byte           // bytes not yet in a segment
-	scanner     *archive.Scanner
+	previous    string              // replication ID at the end of the last segment
+	start       replstream.Position // stream position of pending[0]
+	pending     []byte              // bytes not yet in a segment
+	scanner     *replstream.Scanner
 	first, last int64 // the timestamps in pending
 	time        int64 // latest timestamp in the stream, in Unix ms
 }
 
 // begin switches to stream s. The next segment begins at start.
-func (c *cutter) begin(s *archive.Stream, start archive.Position) {
+func (c *cutter) begin(s *archive.Stream, start replstream.Position) {
 	c.stream, c.previous, c.start = s, start.ID, start
 	c.resume(start.ID)
 }
@@ -37,7 +38,7 @@ func (c *cutter) begin(s *archive.Stream, start archive.Position) {
 func (c *cutter) resume(id string) {
 	c.start.ID = id
 	c.pending = c.pending[:0]
-	c.scanner = archive.NewScanner(c.start)
+	c.scanner = replstream.NewScanner(c.start)
 }
 
 // fill reads once, and returns how many bytes have arrived.
@@ -45,7 +46,7 @@ func (c *cutter) fill(feed io.Reader) (int, error) {
 	c.pending = slices.Grow(c.pending, readSize)
 	n, failure := feed.Read(c.pending[len(c.pending):cap(c.pending)])
 	c.pending = c.pending[:len(c.pending)+n]
-	var e archive.Entry
+	var e replstream.Entry
 	for {
 		switch ok, err := c.scanner.Next(c.pending[c.scanner.Offset()-c.start.Offset:], &e); {
 		case err != nil:

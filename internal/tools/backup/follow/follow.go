@@ -15,9 +15,10 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 const (
@@ -41,7 +42,7 @@ type Owner interface {
 	Identify(seed shards.Seed, server *shards.Shard) error
 	// Connected reports a new connection, whose stream begins at start. from is the position that the server has
 	// continued, which may be of an earlier history. It is zero if a new stream has begun instead.
-	Connected(seed shards.Seed, from, start archive.Position)
+	Connected(seed shards.Seed, from, start replstream.Position)
 	// Unreachable reports that all seeds have failed. The archiver tries again.
 	Unreachable(err error)
 	// Recorded reports a record in the stream, which may add or remove shards. The bytes are valid during the call.
@@ -63,7 +64,7 @@ type Archiver struct {
 	StopTimeout time.Duration // how long the last segments may wait for the store
 	Out         report.Printer
 	// Position reads a snapshot to its end, and returns its position.
-	Position func(file io.Reader) (archive.Position, error)
+	Position func(file io.Reader) (replstream.Position, error)
 
 	cutter     cutter
 	restorable int64      // see Restorable
@@ -84,7 +85,7 @@ func (a *Archiver) Resume(ctx context.Context, p archive.Period) error {
 	return err
 }
 
-func (a *Archiver) beginStream(start archive.Position) {
+func (a *Archiver) beginStream(start replstream.Position) {
 	a.cutter.begin(archive.NewStream(a.Store, a.Name, a.Shard, a.Out.Clock.Wall().Time()), start)
 }
 
@@ -176,7 +177,7 @@ func (a *Archiver) openFeed(ctx context.Context, seed shards.Seed, server *shard
 	if mismatch != nil && !hasSameHistory {
 		return nil, mismatch
 	}
-	var start archive.Position
+	var start replstream.Position
 	feed, err := server.Conn.Follow(ctx, from.ID, from.Offset, func(file io.Reader) (err error) {
 		start, err = a.Position(file)
 		return cmp.Or(err, mismatch)
@@ -193,7 +194,7 @@ func (a *Archiver) openFeed(ctx context.Context, seed shards.Seed, server *shard
 				"if no restart or failover has caused that, raise repl-backlog-size, or in a quorum group "+
 				"auto-aof-rewrite-min-size", server.Conn.Addr, from)
 		}
-		from = archive.Position{}
+		from = replstream.Position{}
 		start.Offset = feed.Offset() // in a group, a ping may lie between the snapshot and the stream
 		a.beginStream(start)
 	}

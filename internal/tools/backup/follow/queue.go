@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/shared/report"
 )
 
 const (

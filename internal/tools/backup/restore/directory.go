@@ -15,8 +15,8 @@ import (
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/report"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 )
 
 // shardSize is how large one shard of the backup is.

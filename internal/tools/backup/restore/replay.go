@@ -10,9 +10,10 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/store"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/report"
 )
 
 // queuedEffects is how many effects are divided among the cores at once.
@@ -86,7 +87,7 @@ type replay struct {
 	effects int64 // number of effects replayed so far
 }
 
-func (r *replay) run(e *archive.Entry) error {
+func (r *replay) run(e *replstream.Entry) error {
 	if !e.IsEffect {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Source is the data to restore: the keys of some slots in a backup, whichever of its files have them.

@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/shared/report"
 )
 
 var quiet = Loader{Out: report.Printer{Out: io.Discard, Err: io.Discard, Clock: clock.Real}}

@@ -23,9 +23,9 @@ import (
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 )
 
 const (
@@ -144,7 +144,7 @@ func (s *scratch) keepSlots(ctx context.Context, slots *hashslot.SlotSet) error 
 	if others.Empty() {
 		return nil
 	}
-	return verify.Scan(ctx, s.Conn, others, 0, func(_ int, keys []string) error { return s.deleteKeys(ctx, keys) })
+	return dataset.Scan(ctx, s.Conn, others, 0, func(_ int, keys []string) error { return s.deleteKeys(ctx, keys) })
 }
 
 // deleteKeys deletes keys in the selected database.

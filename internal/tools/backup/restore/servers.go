@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Servers restores into a running server, quorum group or cluster, whose shards may differ from the backup's. It loads

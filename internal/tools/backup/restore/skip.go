@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"sigrun/internal/storage/value"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Types names what a restore leaves out: replies of TYPE, "functions" and "search". Case does not matter.
@@ -56,7 +56,7 @@ func (s *scratch) remove(ctx context.Context, types Types) error {
 			return err
 		}
 	}
-	return verify.Scan(ctx, s.Conn, nil, 0, func(_ int, keys []string) error {
+	return dataset.Scan(ctx, s.Conn, nil, 0, func(_ int, keys []string) error {
 		kinds, err := s.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
 		if err != nil {
 			return err

@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"sigrun/internal/base/glob"
-	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // A restore of some keys goes into a target that is in use. It deletes all other keys from each scratch server, and
@@ -37,14 +38,14 @@ func (r *run) matches(key string) bool {
 
 // selectKeys leaves only the keys in a scratch server that have to be copied.
 func (r *run) selectKeys(ctx context.Context, source *scratch) error {
-	err := verify.Scan(ctx, source.Conn, nil, 0, func(_ int, keys []string) error {
+	err := dataset.Scan(ctx, source.Conn, nil, 0, func(_ int, keys []string) error {
 		return source.deleteKeys(ctx, slices.DeleteFunc(keys, r.matches))
 	})
 	if err != nil {
 		return err
 	}
 	for _, t := range r.targets {
-		err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
+		err := dataset.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
 			if err := t.Conn.Select(ctx, db); err != nil {
 				return err
 			}

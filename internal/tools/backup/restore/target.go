@@ -8,12 +8,11 @@ import (
 	"slices"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 )
 
 // target is one primary that takes data.
@@ -111,9 +110,9 @@ func (t *target) takesKeysOf(shard archive.Shard) bool {
 
 // copyKeys copies the keys in the target's slots, and tells count the size of each batch.
 func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
-	copier := keycopy.New(verify.Pair{Source: source.Conn, Target: t.Conn}, t.Info)
+	copier := dataset.New(dataset.Pair{Source: source.Conn, Target: t.Conn}, t.Info)
 	copier.KeepsExisting = t.keepsExisting
-	err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
+	err := dataset.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
 		count(len(keys))
 		return copier.CopyKeys(ctx, db, keys)
 	})

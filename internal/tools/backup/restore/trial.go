@@ -9,25 +9,24 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 )
 
 // trial is a dry run of a restore. It checks that the targets accept the whole backup, without storing anything, before
 // their data is deleted.
 type trial struct {
 	*run
-	trials      map[*target]*keycopy.Trial
+	trials      map[*target]*dataset.Trial
 	unsupported map[string]error // the first refusal for each name that --skip-types takes
 	sizes       []shardSize
 }
 
 // try returns an error unless the targets can take the backup. It changes nothing.
 func (r *run) try(ctx context.Context) error {
-	t := &trial{run: r, trials: map[*target]*keycopy.Trial{}, unsupported: map[string]error{}}
+	t := &trial{run: r, trials: map[*target]*dataset.Trial{}, unsupported: map[string]error{}}
 	err := t.tryAll(ctx)
 	if len(t.unsupported) > 0 {
 		types := slices.Sorted(maps.Keys(t.unsupported))
@@ -45,7 +44,7 @@ func (r *run) try(ctx context.Context) error {
 
 func (t *trial) tryAll(ctx context.Context) error {
 	for _, to := range t.targets {
-		t.trials[to] = keycopy.NewTrial(to.Conn, to.Info, to.Slots)
+		t.trials[to] = dataset.NewTrial(to.Conn, to.Info, to.Slots)
 		if t.selectsKeys() {
 			continue
 		}
@@ -112,7 +111,7 @@ func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error 
 // tryKeys tries the keys that the target would get, and returns the size of their payloads in bytes.
 func (t *trial) tryKeys(ctx context.Context, source *scratch, to *target, meter *report.Meter) (int64, error) {
 	var total int64
-	err := verify.Scan(ctx, source.Conn, to.Slots, 0, func(db int, keys []string) error {
+	err := dataset.Scan(ctx, source.Conn, to.Slots, 0, func(db int, keys []string) error {
 		meter.Add(len(keys))
 		bytes, err := t.trials[to].TryKeys(ctx, source.Conn, db, keys)
 		total += bytes

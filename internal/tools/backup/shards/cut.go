@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/topology"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
 	"sigrun/internal/quorum/shards"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // This file has what differs in a cluster of quorum groups. Its shards have numbers, and its moves can be paused.

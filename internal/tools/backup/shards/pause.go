@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // The shards of a cluster share no clock and no log. Snapshots taken one by one could hold a write and lack an earlier

@@ -15,9 +15,9 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // Seed is the address that the user has given, with the login for all servers behind it.

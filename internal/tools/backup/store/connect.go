@@ -21,7 +21,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // S3Options say how to reach a service. The region and the credentials come from where Amazon's tools find them.

@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // backup saves a snapshot of each primary, and the layout as nodes.json.

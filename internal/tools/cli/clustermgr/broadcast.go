@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // call runs a command on the nodes and prints their replies. It fails if a node does not answer. As elsewhere in
@@ -36,7 +36,7 @@ func call(c *cluster, args []string) error {
 		} else {
 			c.say(plain, "%s: %s", n, c.session.Format.AppendRaw(nil, reply))
 		}
-		unanswered := lost && !session.Is(command, "shutdown") // SHUTDOWN never replies
+		unanswered := lost && !syntax.Is(command, "shutdown") // SHUTDOWN never replies
 		if unanswered || reply.Err != nil && c.session.FailOnError {
 			missed = append(missed, n)
 		}

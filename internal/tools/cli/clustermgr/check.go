@@ -7,7 +7,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // info prints the counts, and fails if they lack the keys of a primary that is down.

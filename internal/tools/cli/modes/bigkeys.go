@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"sigrun/internal/net/resp"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/format"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // keyType says how to measure the keys of a type, and sums them up.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sort"
 
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/format"
 )
 
 type hotKey struct {

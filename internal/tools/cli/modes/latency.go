@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/format"
 )
 
 // sample sends a PING every 10 ms for a period, and passes on how long each took.

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // pipeWriter passes requests on unchanged, but sends nothing after an AUTH, HELLO or SELECT until that has succeeded.
@@ -133,7 +134,7 @@ func (w *pipeWriter) logIn(command []string, send func() error) error {
 
 	if user, password, ok := session.Credentials(command); ok {
 		w.endpoint.User, w.endpoint.Password, w.databases = user, password, nil
-	} else if session.Is(command, "select") {
+	} else if syntax.Is(command, "select") {
 		w.databases = append(w.databases, command[len(command)-1])
 	}
 	return nil

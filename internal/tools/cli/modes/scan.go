@@ -9,8 +9,8 @@ import (
 
 	"sigrun/internal/base/csvtext"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/format"
 )
 
 // Scan lists the keys that match the pattern.

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // scope is the servers whose keys a mode reads: with -c all primaries of a cluster, and otherwise the session's server.

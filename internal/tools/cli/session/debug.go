@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"sigrun/internal/net/resp"
-	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/shared/format"
 )
 
 // DebugNext asks the server to run the next script in its debugger. mode is "yes" or "sync".

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // AUTH, HELLO and SELECT decide as whom and in which database later commands run. When one of them fails, the
@@ -19,7 +20,7 @@ import (
 var ErrNeedlessPassword = fmt.Errorf("%w: the server has no password", ErrReported)
 
 // IsLogin reports whether a command is AUTH, HELLO or SELECT.
-func IsLogin(command []string) bool { return Is(command, "auth", "hello", "select") }
+func IsLogin(command []string) bool { return syntax.Is(command, "auth", "hello", "select") }
 
 // refusals is a set of the names of such commands.
 type refusals map[string]bool
@@ -60,7 +61,7 @@ func (s *Session) admit(ctx context.Context, command []string) error {
 			return Fatal{err}
 		}
 	}
-	if name := s.Refused(); name != "" && !IsLogin(command) && !Is(command, "reset") {
+	if name := s.Refused(); name != "" && !IsLogin(command) && !syntax.Is(command, "reset") {
 		return Fatal{fmt.Errorf("The command was not sent, because %s has failed.", name)}
 	}
 	return nil
@@ -85,13 +86,13 @@ func Rehearse(ctx context.Context, e client.Endpoint, command []string) error {
 // Credentials returns the user and the password in an AUTH or a HELLO. ok is false if the command has none.
 func Credentials(command []string) (user, password string, ok bool) {
 	switch {
-	case Is(command, "auth") && len(command) == 2:
+	case syntax.Is(command, "auth") && len(command) == 2:
 		return "", command[1], true
-	case Is(command, "auth") && len(command) == 3:
+	case syntax.Is(command, "auth") && len(command) == 3:
 		return command[1], command[2], true
-	case Is(command, "hello"):
+	case syntax.Is(command, "hello"):
 		for i := 2; i+2 < len(command); i += 2 {
-			if Is(command[i:], "auth") {
+			if syntax.Is(command[i:], "auth") {
 				return command[i+1], command[i+2], true
 			}
 		}

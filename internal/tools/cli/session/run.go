@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // A command passes four functions. Run repeats it. runOnce follows redirections to other nodes. exchange sends it, and
@@ -89,11 +90,11 @@ func (s *Session) exchange(command []string) error {
 	if err := s.Conn.Send(command); err != nil {
 		return s.connectionLost(err)
 	}
-	startsDebugger := s.State.debugMode != "" && !s.State.InMulti && Is(command, "eval", "eval_ro")
+	startsDebugger := s.State.debugMode != "" && !s.State.InMulti && syntax.Is(command, "eval", "eval_ro")
 	if s.State.Debugging || startsDebugger {
 		return s.showDebuggerReply(command)
 	}
-	if Is(command, "sync", "psync") {
+	if syntax.Is(command, "sync", "psync") {
 		s.Printf("Entering replica output mode...  (press Ctrl-C to quit)\n")
 		defer s.Close()
 		return s.followPrimary()
@@ -101,7 +102,7 @@ func (s *Session) exchange(command []string) error {
 
 	reply, err := s.awaitReply(command)
 	if err != nil {
-		if s.Conn == nil && Is(command, "shutdown") { // a successful SHUTDOWN closes the connection
+		if s.Conn == nil && syntax.Is(command, "shutdown") { // a successful SHUTDOWN closes the connection
 			return nil
 		}
 		return err
@@ -119,7 +120,7 @@ func (s *Session) exchange(command []string) error {
 		return err
 	}
 	s.Advise(reply.Err)
-	if reply.Text == "OK" && Is(command, "monitor") {
+	if reply.Text == "OK" && syntax.Is(command, "monitor") {
 		return s.showForever()
 	}
 	return s.track(command, reply)
@@ -138,7 +139,7 @@ func (s *Session) awaitReply(command []string) (client.Reply, error) {
 		case err != nil:
 			return r, s.connectionLost(err)
 		case listening && s.State.observe(r):
-			if Is(command, r.At(0).Text) {
+			if syntax.Is(command, r.At(0).Text) {
 				due--
 				if due == 0 {
 					return r, nil
@@ -165,21 +166,9 @@ func (s *Session) showForever() error {
 	}
 }
 
-// IsReport reports whether a command returns text for people, which is printed as it is.
-func IsReport(command []string) bool {
-	switch {
-	case Is(command, "cluster nodes", "cluster info", "latency doctor"):
-		return len(command) == 2
-	case Is(command, "latency graph"):
-		return len(command) == 3
-	}
-	return Is(command, "info", "lolwut", "client list", "client info", "memory doctor", "memory malloc-stats",
-		"debug htstats", "debug htstats-key", "debug client-eviction", "proxy info")
-}
-
 // Plain returns the reply to a command as a script gets it.
 func (s *Session) Plain(command []string, r client.Reply) []byte {
-	if IsReport(command) && !s.State.InMulti {
+	if syntax.IsReport(command) && !s.State.InMulti {
 		return s.Format.AppendRaw(nil, r)
 	}
 	return s.Format.Append(nil, r)

@@ -17,7 +17,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/shared/format"
 )
 
 // Options say how a session behaves.

@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // State is what the commands so far have done to a connection.
@@ -29,20 +30,6 @@ type subscription struct{ command, name string }
 func (st *State) Subscribed() bool { return len(st.subscriptions) > 0 }
 
 func (st *State) inTransaction() bool { return st.InMulti || st.watching }
-
-// Is reports whether command starts with the words of one of the names, such as "get" or "config get", in any case.
-func Is(command []string, names ...string) bool {
-	if len(command) == 0 {
-		return false
-	}
-	for _, name := range names {
-		first, rest, hasMore := strings.Cut(name, " ")
-		if strings.EqualFold(command[0], first) && (!hasMore || Is(command[1:], rest)) {
-			return true
-		}
-	}
-	return false
-}
 
 // track notes the effect of a command that got the reply r.
 func (s *Session) track(command []string, r client.Reply) error {
@@ -86,9 +73,9 @@ func (s *Session) track(command []string, r client.Reply) error {
 			st.resp3 = s.Endpoint.RESP3
 			return s.afterLogin(command)
 		}
-	case Is(command, "script debug yes", "script debug sync"):
+	case syntax.Is(command, "script debug yes", "script debug sync"):
 		st.debugMode = strings.ToLower(command[2])
-	case Is(command, "script debug"):
+	case syntax.Is(command, "script debug"):
 		st.debugMode = ""
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/shared/format"
 )
 
 // Here the client poses as a replica. After SYNC or PSYNC, a primary sends a snapshot as an RDB file, and then the

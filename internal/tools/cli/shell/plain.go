@@ -13,10 +13,10 @@ import (
 	"sigrun/internal/base/textfile"
 	"sigrun/internal/base/version"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/cli/syntax"
 	"sigrun/internal/tools/reference"
+	"sigrun/internal/tools/shared/format"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // Banner names the cli. Scripts read the version from its second word.
@@ -55,7 +55,7 @@ func (p *Plain) Read() (string, error) {
 // Run implements Console.
 func (p *Plain) Run(command []string, times int64) error {
 	ctx := context.Background()
-	if session.Is(command, "monitor") {
+	if syntax.Is(command, "monitor") {
 		var stop func()
 		ctx, stop = signal.NotifyContext(ctx, os.Interrupt)
 		defer stop()

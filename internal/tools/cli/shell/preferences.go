@@ -10,8 +10,7 @@ import (
 
 	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // Preferences are what ":set" changes. They matter only on a terminal. The zero value has
@@ -23,7 +22,7 @@ type Preferences struct {
 
 // Apply runs a line that starts with a colon. words must not be empty. An error names the program.
 func (p *Preferences) Apply(program string, words []string) error {
-	if len(words) < 2 || !session.Is(words, ":set") {
+	if len(words) < 2 || !syntax.Is(words, ":set") {
 		return fmt.Errorf("unknown %s internal command '%s'", program, words[0])
 	}
 	name, off := strings.CutPrefix(strings.ToLower(words[1]), "no")

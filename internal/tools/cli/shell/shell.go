@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // Console is where commands come from.
@@ -85,22 +85,22 @@ func (sh *Shell) execute(line string) error {
 	case len(words) == 0:
 	case times <= 0:
 		sh.Printf("Invalid %s repeat command option value.\n", sh.Names.Program())
-	case session.Is(words, "quit", "exit"):
+	case syntax.Is(words, "quit", "exit"):
 		return io.EOF
 	case strings.HasPrefix(words[0], ":"):
 		if err := sh.Preferences.Apply(sh.Names.Program(), words); err != nil {
 			sh.Printf("%v\n", err)
 		}
-	case session.Is(words, "restart"):
+	case syntax.Is(words, "restart"):
 		if sh.Restartable {
 			return ErrRestart
 		}
 		sh.Printf("Use 'restart' only in Lua debugging mode.\n")
-	case session.Is(words, "connect") && len(words) == 3:
+	case syntax.Is(words, "connect") && len(words) == 3:
 		sh.Endpoint = sh.Endpoint.At(net.JoinHostPort(words[1], words[2]))
 		sh.Endpoint.SeedHost = "" // the user has named this server, so the earlier one's certificate will not do
 		return sh.Connect(context.Background())
-	case session.Is(words, "clear") && len(words) == 1:
+	case syntax.Is(words, "clear") && len(words) == 1:
 		sh.Printf("\x1b[H\x1b[2J")
 	case IsHelp(command) && !sh.State.Debugging:
 		sh.Console.Help(command[1:])
@@ -126,7 +126,7 @@ func CutCount(words []string) (command []string, times int64) {
 }
 
 // IsHelp reports whether a command asks the cli for help.
-func IsHelp(command []string) bool { return session.Is(command, "help", "?") }
+func IsHelp(command []string) bool { return syntax.Is(command, "help", "?") }
 
 // Prompt returns where the session is, without the final "> ".
 func Prompt(s *session.Session) string {

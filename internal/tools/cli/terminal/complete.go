@@ -8,8 +8,8 @@ import (
 	"github.com/reeflective/readline"
 
 	"sigrun/internal/command"
-	"sigrun/internal/tools/cli/pretty"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // Completion has two sources. Keywords come from the syntax of the command. Keys, indexes and other names come

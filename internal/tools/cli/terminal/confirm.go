@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"sigrun/internal/base/glob"
-	"sigrun/internal/tools/cli/pretty"
-	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // manyKeys is the size of a database from which KEYS needs a confirmation.
@@ -33,15 +33,15 @@ func (t *Terminal) danger(command []string) string {
 	}
 	server := t.session.Endpoint
 	switch {
-	case session.Is(command, "flushall"):
+	case syntax.Is(command, "flushall"):
 		return fmt.Sprintf("FLUSHALL deletes all keys of all databases on %s.", server)
-	case session.Is(command, "flushdb"):
+	case syntax.Is(command, "flushdb"):
 		return fmt.Sprintf("FLUSHDB deletes all keys of database %d on %s.", t.session.State.DB, server)
-	case session.Is(command, "keys"):
+	case syntax.Is(command, "keys"):
 		if n := t.server.ask("DBSIZE").Int(); n >= manyKeys {
 			return fmt.Sprintf("KEYS blocks the server while it reads %d keys. SCAN does not.", n)
 		}
-	case session.Is(command, disruptive...) && t.production():
+	case syntax.Is(command, disruptive...) && t.production():
 		return fmt.Sprintf("%s is marked as production.", server)
 	}
 	return ""
@@ -55,7 +55,7 @@ func (t *Terminal) confirm(command []string) bool {
 	}
 	t.session.Printf("%s\n", printer().Paint(pretty.Red, danger))
 	answer, err := t.editor.read("Send "+strings.ToUpper(command[0])+"? [y/N] ", answerInput)
-	if err != nil || !session.Is([]string{strings.TrimSpace(answer)}, "y", "yes") {
+	if err != nil || !syntax.Is([]string{strings.TrimSpace(answer)}, "y", "yes") {
 		t.session.Printf("Not sent.\n")
 		return false
 	}

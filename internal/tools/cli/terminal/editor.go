@@ -10,9 +10,9 @@ import (
 	"github.com/reeflective/readline/inputrc"
 	"github.com/rivo/uniseg"
 
-	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/cli/shell"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // inputKind is what the user is asked for. Only commands get hints and completion.

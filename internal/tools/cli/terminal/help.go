@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
-	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/cli/shell"
-	"sigrun/internal/tools/cli/syntax"
 	"sigrun/internal/tools/reference"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // ownCommands describes the commands that the shell runs itself.

@@ -7,9 +7,8 @@ import (
 	"strings"
 
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // keptLines is the number of lines to which the history file is trimmed once it has twice as many.
@@ -60,7 +59,7 @@ func mayHoldSecret(command string, line syntax.Line) bool {
 
 func (h *history) isCommand(words []string) bool {
 	words, _ = shell.CutCount(words)
-	isOwn := shell.IsHelp(words) || session.Is(words, "connect", "clear", "quit", "exit", ":set")
+	isOwn := shell.IsHelp(words) || syntax.Is(words, "connect", "clear", "quit", "exit", ":set")
 	return isOwn || len(h.server.docs.About(words[:1])) > 0
 }
 

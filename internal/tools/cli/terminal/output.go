@@ -13,9 +13,9 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
+	"sigrun/internal/tools/shared/format"
 )
 
 // output takes replies to the screen, to the pager, or to a shell command.

@@ -8,9 +8,9 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // Limits that keep the queries for prompts and completion from burdening the server or delaying the user.
@@ -96,7 +96,7 @@ var invalidating = []string{
 
 // ran notes that the user has run a command.
 func (si *serverInfo) ran(command []string) {
-	if session.Is(command, invalidating...) {
+	if syntax.Is(command, invalidating...) {
 		si.checked = nil
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"golang.org/x/term"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // Terminal implements shell.Console and session.Person on the standard streams.
@@ -140,7 +140,7 @@ func (t *Terminal) Run(command []string, times int64) error {
 	if ctx.Err() != nil {
 		s.Printf("\n")
 	}
-	if err == nil && s.Conn == nil && !session.Is(command, "shutdown") { // closed by Ctrl-C or the debugger
+	if err == nil && s.Conn == nil && !syntax.Is(command, "shutdown") { // closed by Ctrl-C or the debugger
 		err = t.reconnect()
 	}
 	if err != nil || ctx.Err() != nil {

@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/tools/cli/shell"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 func TestHistoryKeepsNoSecrets(t *testing.T) {

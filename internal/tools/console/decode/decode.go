@@ -20,7 +20,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
-	"sigrun/internal/tools/cli/pretty"
+	"sigrun/internal/tools/shared/pretty"
 )
 
 // The limits of a view.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/tools/cli/pretty"
+	"sigrun/internal/tools/shared/pretty"
 )
 
 // node describes a value.

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/cli/syntax"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/syntax"
 )
 
 // LogQuery names a command log, and a window in Unix seconds.

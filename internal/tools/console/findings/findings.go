@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // Level is how urgent a finding is.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // Edit changes a key if it still is as the user saw it.

@@ -16,23 +16,14 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/glob"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/topology"
 )
-
-// Filter selects keys, as the options of PREFIXES do.
-type Filter struct {
-	gateway.Target
-	Match     gateway.Bytes `json:"match"`
-	Type      string        `json:"type"`
-	NoTTL     bool          `json:"noTTL"`
-	MinMemory int64         `json:"minMemory"`
-	Separator gateway.Bytes `json:"separator"`
-}
 
 var errSeparator = errors.New("the separator must have 1 to 8 bytes, and no letter, digit or brace")
 
-func (f *Filter) validate() error {
+func validate(f bulk.Filter) error {
 	if !prefixes.ValidSeparator(string(f.Separator)) {
 		return errSeparator
 	}
@@ -55,7 +46,7 @@ const (
 
 // scanner iterates over the keys of one node with SCAN.
 type scanner struct {
-	Filter
+	bulk.Filter
 	prefix *gateway.Bytes // unless nil, only the keys of this row of the tree
 	cursor string         // "" before the first step, and "0" after the last
 	looked int64          // approximate number of keys scanned
@@ -138,8 +129,8 @@ type Page struct {
 const pageSize = 100
 
 // List returns the next keys that a filter selects. prefix, unless nil, names a row of the tree that they must be in.
-func List(ctx context.Context, g *gateway.Gateway, f Filter, prefix *gateway.Bytes, at Position) (*Page, error) {
-	if err := f.validate(); err != nil {
+func List(ctx context.Context, g *gateway.Gateway, f bulk.Filter, prefix *gateway.Bytes, at Position) (*Page, error) {
+	if err := validate(f); err != nil {
 		return nil, err
 	}
 	primaries, _ := topology.Primaries(ctx, g, f.Node) // the tree says so if some are missing

@@ -12,8 +12,9 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // Folder is a row of PREFIXES, added up over all primaries.
@@ -54,7 +55,7 @@ type Counter struct {
 
 // count is the work on one tree.
 type count struct {
-	Filter
+	bulk.Filter
 	mu      sync.Mutex
 	parts   []*part
 	missing error
@@ -74,8 +75,8 @@ type part struct {
 
 // Tree works on a tree for a moment, and returns it as far as it has come. Work stops when the calls do. fresh starts
 // from the beginning.
-func (k *Counter) Tree(ctx context.Context, g *gateway.Gateway, f Filter, fresh bool) (*Tree, error) {
-	if err := f.validate(); err != nil {
+func (k *Counter) Tree(ctx context.Context, g *gateway.Gateway, f bulk.Filter, fresh bool) (*Tree, error) {
+	if err := validate(f); err != nil {
 		return nil, err
 	}
 	c := k.countOf(f)
@@ -100,7 +101,7 @@ func (k *Counter) Tree(ctx context.Context, g *gateway.Gateway, f Filter, fresh 
 	return c.merge(), nil
 }
 
-func (k *Counter) countOf(f Filter) *count {
+func (k *Counter) countOf(f bulk.Filter) *count {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := &count{Filter: f}

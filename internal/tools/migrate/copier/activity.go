@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // activity records what all workers have done on one primary of the target since Start. It is safe for concurrent use.

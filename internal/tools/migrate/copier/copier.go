@@ -34,9 +34,9 @@ import (
 	"time"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/verify"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // ErrStartOver is in the error for an effect that the copier cannot follow. Start recovers from it.
@@ -44,7 +44,7 @@ var ErrStartOver = errors.New("the copy has to start over")
 
 // Options say what to copy and how.
 type Options struct {
-	Selection verify.Selection
+	Selection dataset.Selection
 	Timeout   time.Duration // how long a server may be silent or make no progress; positive
 	Events    bool          // use keyspace events instead of PSYNC
 	Replay    bool          // all targets are in import-mode; not with Events

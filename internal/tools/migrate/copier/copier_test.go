@@ -12,9 +12,9 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/test/harness"
 	"sigrun/test/harness/workload"
 )
@@ -237,7 +237,7 @@ func TestEffectsBeyondOneDatabase(t *testing.T) {
 
 func TestSelection(t *testing.T) {
 	bothWays(t, func(t *testing.T, o Options) {
-		o.Selection = verify.Selection{OneDB: true, SourceDB: 3, TargetDB: 1, Match: []string{"in:*"}}
+		o.Selection = dataset.Selection{OneDB: true, SourceDB: 3, TargetDB: 1, Match: []string{"in:*"}}
 		r := newRig(t, o, harness.Sigrun)
 		r.to.Run("SELECT 1")
 		r.to.Run("SET theirs 1")

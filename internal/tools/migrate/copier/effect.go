@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/builtin"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // effect is a write of the source.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // eventFeed is a subscription to keyspace events. Its offset counts the replies to PING, each of which follows the

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/replstream"
 )
 
 // feed tells a worker about the writes to its source.
@@ -56,13 +56,13 @@ func readBatches(ctx context.Context, f feed, batches chan<- batch) error {
 // streamFeed is a replication stream.
 type streamFeed struct {
 	stream  *remote.Feed
-	scanner *archive.Scanner
+	scanner *replstream.Scanner
 	input   []byte    // the stream from the scanner's offset on
 	open    []*effect // the effects of a transaction that has not arrived in full
 }
 
 func newStreamFeed(stream *remote.Feed, start position) *streamFeed {
-	return &streamFeed{stream: stream, scanner: archive.NewScanner(start)}
+	return &streamFeed{stream: stream, scanner: replstream.NewScanner(start)}
 }
 
 func (f *streamFeed) next() (b batch, err error) {
@@ -74,7 +74,7 @@ func (f *streamFeed) next() (b batch, err error) {
 	f.input = f.input[:len(f.input)+n]
 
 	start := f.scanner.Offset()
-	var entry archive.Entry
+	var entry replstream.Entry
 	for {
 		unread := f.input[f.scanner.Offset()-start:]
 		switch ok, err := f.scanner.Next(unread, &entry); {

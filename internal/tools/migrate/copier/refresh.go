@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // refreshAll refreshes the keys that are stale now.
@@ -68,13 +68,13 @@ func (w *worker) refresh(ctx context.Context, db int, keys []string) error {
 func (w *worker) copyValues(ctx context.Context, db int, keys []string) (series []string, err error) {
 	// The keys that an effect uses together have one slot. Read at one instant, they are ready for the same effects.
 	slices.SortFunc(keys, func(a, b string) int { return cmp.Compare(slotOf(a), slotOf(b)) })
-	for some := range slices.Chunk(keys, keycopy.DumpBatch) {
+	for some := range slices.Chunk(keys, dataset.DumpBatch) {
 		values, err := w.dump(ctx, db, some)
 		if err != nil {
 			return nil, err
 		}
 		for _, v := range values {
-			if v.Kind == verify.SeriesType {
+			if v.Kind == dataset.SeriesType {
 				series = append(series, v.Key)
 			}
 			if err := w.targetOf(slotOf(v.Key)).restore(ctx, db, v); err != nil {
@@ -86,8 +86,8 @@ func (w *worker) copyValues(ctx context.Context, db int, keys []string) (series 
 }
 
 // dump reads the values of keys, and notes in w.ahead how new they are.
-func (w *worker) dump(ctx context.Context, db int, keys []string) ([]keycopy.Value, error) {
-	dumper := keycopy.DumperFor(w.source.Info)
+func (w *worker) dump(ctx context.Context, db int, keys []string) ([]dataset.Value, error) {
+	dumper := dataset.DumperFor(w.source.Info)
 	if w.options.Replay {
 		return w.dumpAtOffsets(ctx, dumper, db, keys)
 	}
@@ -106,8 +106,8 @@ func (w *worker) dump(ctx context.Context, db int, keys []string) ([]keycopy.Val
 // dumpAtOffsets reads the values in transactions with the replication offset. So the worker knows exactly which effects
 // each value has, and replays only the later ones.
 func (w *worker) dumpAtOffsets(
-	ctx context.Context, dumper keycopy.Dumper, db int, keys []string,
-) (values []keycopy.Value, err error) {
+	ctx context.Context, dumper dataset.Dumper, db int, keys []string,
+) (values []dataset.Value, err error) {
 	groups := [][]string{keys}
 	if deployment.InCluster(w.source.Info) {
 		groups = verify.GroupBySlot(keys)
@@ -157,7 +157,7 @@ func (w *worker) noteAhead(db int, keys []string, reply client.Reply) error {
 
 // compactionsOf returns the selected destinations of the compaction rules of some time series.
 func (w *worker) compactionsOf(ctx context.Context, db int, series []string) (destinations []string, err error) {
-	for some := range slices.Chunk(series, verify.BatchSize) {
+	for some := range slices.Chunk(series, dataset.BatchSize) {
 		infos, err := w.conn.Pipeline(ctx, remote.ForKeys("TS.INFO", some)...)
 		if err != nil {
 			return nil, err

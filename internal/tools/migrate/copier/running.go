@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Two copiers would apply each write twice. So a copier names its connections to the target after the keys that it
@@ -16,7 +16,7 @@ import (
 // namePrefix is the name for all keys, and begins the name for any selection.
 const namePrefix = remote.ToolPrefix + "copier"
 
-func connectionName(s verify.Selection) string {
+func connectionName(s dataset.Selection) string {
 	if s.IsAll() {
 		return namePrefix
 	}
@@ -25,7 +25,7 @@ func connectionName(s verify.Selection) string {
 
 // FindRunning returns the address of a copier that writes the selected keys of a target, or all of its keys. It returns
 // "" if there is none, or if the server does not list its clients.
-func FindRunning(ctx context.Context, target *remote.Conn, s verify.Selection) (addr string, err error) {
+func FindRunning(ctx context.Context, target *remote.Conn, s dataset.Selection) (addr string, err error) {
 	clients, err := target.Clients(ctx)
 	if remote.Refused(err) {
 		return "", nil

@@ -9,9 +9,8 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/storage/rdb"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
 )
 
 var errCannotContinue = errors.New("the source no longer has the stream")
@@ -90,7 +89,7 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 }
 
 // DeleteKeys deletes the selected keys of some slots on a primary of the target.
-func DeleteKeys(ctx context.Context, target *remote.Conn, s verify.Selection, slots *hashslot.SlotSet) error {
+func DeleteKeys(ctx context.Context, target *remote.Conn, s dataset.Selection, slots *hashslot.SlotSet) error {
 	return s.Reversed().Scan(ctx, target, slots, 0, func(_ int, keys []string) error {
 		_, err := target.DoAll(ctx, remote.ForKeys("UNLINK", keys)...)
 		return err
@@ -129,12 +128,12 @@ func (s *snapshotSink) Key(name []byte, meta rdb.Meta, typ byte, r *rdb.Reader) 
 	}
 	w.loaded++
 	w.keys.Add(1)
-	if rdb.AtModule(r, typ, verify.SeriesType) { // only a refresh copies the compaction rules
+	if rdb.AtModule(r, typ, dataset.SeriesType) { // only a refresh copies the compaction rules
 		w.stale.add(s.db, key)
 		return rdb.Skip(r, typ)
 	}
 	if s.payload, err = rdb.AppendPayload(s.payload[:0], r, typ); err != nil {
 		return err
 	}
-	return t.restore(s.ctx, s.db, keycopy.Value{Key: key, Payload: string(s.payload), Expiry: meta.ExpireMs})
+	return t.restore(s.ctx, s.db, dataset.Value{Key: key, Payload: string(s.payload), Expiry: meta.ExpireMs})
 }

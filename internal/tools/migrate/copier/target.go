@@ -5,11 +5,10 @@ import (
 	"strconv"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/tools/migrate/deployment"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // A pipeline of values ends at either limit. It is long, because a quorum group syncs its disks for each.
@@ -26,9 +25,9 @@ type target struct {
 	slots     *hashslot.SlotSet // the slots that the target shares with the worker's source
 	version   int               // the RDB version that the target reads
 	isCluster bool
-	rules     keycopy.Rules
+	rules     dataset.Rules
 
-	values      []keycopy.Value // the values to restore, all from the source's database valuesDB
+	values      []dataset.Value // the values to restore, all from the source's database valuesDB
 	valuesDB    int
 	valuesBytes int
 
@@ -44,9 +43,9 @@ func newTarget(w *worker, primary topology.Owner, activity *activity) *target {
 		worker:    w,
 		activity:  activity,
 		slots:     primary.Slots.Intersect(&w.source.Slots),
-		version:   keycopy.DumpVersion(primary.Info),
+		version:   dataset.DumpVersion(primary.Info),
 		isCluster: deployment.InCluster(primary.Info),
-		rules:     keycopy.Rules{Pair: verify.Pair{Source: w.conn, Target: conn, Selection: w.options.Selection}},
+		rules:     dataset.Rules{Pair: dataset.Pair{Source: w.conn, Target: conn, Selection: w.options.Selection}},
 		hasDB:     map[int]bool{},
 	}
 }
@@ -65,7 +64,7 @@ func (t *target) open(ctx context.Context) error {
 }
 
 // restore queues a value from a database of the source. flushValues must follow.
-func (t *target) restore(ctx context.Context, db int, v keycopy.Value) error {
+func (t *target) restore(ctx context.Context, db int, v dataset.Value) error {
 	isFull := len(t.values) >= pipelineValues || t.valuesBytes >= pipelineBytes
 	if isFull || db != t.valuesDB {
 		if err := t.flushValues(ctx); err != nil {
@@ -84,7 +83,7 @@ func (t *target) flushValues(ctx context.Context) error {
 	if err := t.Select(ctx, t.worker.options.Selection.TargetOf(t.valuesDB)); err != nil {
 		return err
 	}
-	if err := keycopy.Restore(ctx, t.Conn, t.version, t.values, false); err != nil {
+	if err := dataset.Restore(ctx, t.Conn, t.version, t.values, false); err != nil {
 		return err
 	}
 	t.rules.Note(t.valuesDB, t.values)

@@ -7,9 +7,9 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/replstream"
+	"sigrun/internal/tools/shared/topology"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 )
 
 // position is a place in a source's replication stream. Its ID is empty if the worker has to start over.
-type position = archive.Position
+type position = replstream.Position
 
 // worker copies the keys of one source. While the copier runs, only the worker's goroutine may use its fields.
 type worker struct {

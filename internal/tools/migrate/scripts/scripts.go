@@ -17,7 +17,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 const (

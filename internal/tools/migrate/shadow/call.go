@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/module/builtin"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // call is a sampled command, with what the catalog knows about it.

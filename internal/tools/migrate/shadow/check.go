@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/base/version"
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/scripts"
+	"sigrun/internal/tools/shared/remote"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // Unequal answers prove nothing, because a client may have written between them, or the new server may lag. So the

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/test/harness"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // The reasons why a command is not compared, as the report gives them.

@@ -12,7 +12,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 const (

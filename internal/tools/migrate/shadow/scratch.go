@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/server"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // maxScratchString is the most bytes in an argument, and in what SETRANGE or SETBIT creates. A line of MONITOR is no

@@ -22,8 +22,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/topology"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/topology"
 )
 
 // Cost tells the user what a run costs the old servers. docs/internals/decisions.md has the measurements.

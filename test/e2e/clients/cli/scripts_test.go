@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/cli/clitest"
-	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/reference"
+	"sigrun/internal/tools/shared/format"
 )
 
 func compare(t *testing.T, port int, calls ...call) {

@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 	"sigrun/test/harness"
 )
 

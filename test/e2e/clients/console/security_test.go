@@ -16,7 +16,7 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/console"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 	"sigrun/test/harness"
 )
 

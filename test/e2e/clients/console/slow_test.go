@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/shared/gateway"
 	"sigrun/test/harness"
 )
 
