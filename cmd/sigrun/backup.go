@@ -20,9 +20,9 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/backup/store"
 	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -226,7 +226,7 @@ func (c *storeCommand) take(ctx context.Context) (err error) {
 	}
 	in := c.backups
 	job := backup.Job{Store: in.Store, Name: in.Name, Keep: *keep, MaxPause: *maxPause, Out: in.Out}
-	job.Reload = func() (shards.Seed, error) { return source.seed(c.s3.Timeout) }
+	job.Reload = func() (deployment.Seed, error) { return source.seed(c.s3.Timeout) }
 	if job.Source, err = job.Reload(); err != nil {
 		return err
 	}
@@ -308,11 +308,14 @@ func (f *seedFlags) define(set *flag.FlagSet, role string) {
 	set.StringVar(&f.primary, "sentinel", "", "")
 }
 
-func (f *seedFlags) seed(timeout time.Duration) (shards.Seed, error) {
+func (f *seedFlags) seed(timeout time.Duration) (deployment.Seed, error) {
 	e, err := wholeServer(f.Options)
 	if err != nil {
-		return shards.Seed{}, usageError{fmt.Errorf("%s: %w", f.Passwords.Role, err)}
+		return deployment.Seed{}, usageError{fmt.Errorf("%s: %w", f.Passwords.Role, err)}
 	}
 	password, err := deployment.SentinelPasswords.RolePassword(os.Getenv)
-	return shards.Seed{Endpoint: e, Timeout: timeout, Primary: f.primary, SentinelPassword: password}, err
+	config := remote.Config{Endpoint: e, Timeout: timeout, Name: "sigrun-backup"}
+	return deployment.Seed{
+		Config: config, Sentinel: f.primary, SentinelPassword: password, SentinelOption: "--sentinel",
+	}, err
 }

@@ -19,6 +19,7 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/console"
 	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // runConsole serves the web console until a signal ends it.
@@ -78,10 +79,10 @@ func serveConsole(options console.Options) error {
 func checkServer(ctx context.Context, server client.Endpoint) (linkWorks bool, err error) {
 	err = gateway.Check(ctx, server)
 	switch {
-	case errors.Is(err, gateway.ErrNoVerdict):
+	case errors.Is(err, remote.ErrNotReady):
 		fmt.Fprintln(os.Stderr, "Warning:", err)
 		return true, nil
-	case gateway.IsReply(err, "NOAUTH"):
+	case client.IsAuthError(err) && server.User+server.Password == "":
 		return false, nil
 	}
 	return err == nil, err

@@ -3,9 +3,11 @@ package harness
 import (
 	"math"
 	"net"
+	"regexp"
 	"sync"
 	"testing"
 
+	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
 )
 
@@ -206,4 +208,17 @@ func (p *Proxy) Holding() bool {
 func (p *Proxy) AwaitHolding() {
 	p.t.Helper()
 	Await(p.t, "the proxy to reach its limit", p.Holding)
+}
+
+var infoRequest = regexp.MustCompile(`(?i)\*2\r\n\$4\r\ninfo\r\n\$\d+\r\n\w+\r\n`)
+
+// NewTerseProxy is NewProxy for a stand-in for a managed service whose INFO says next to nothing, whatever section is
+// asked for. It has neither the keyspace, nor the memory, nor any statistics.
+func NewTerseProxy(t testing.TB, addr string) *Proxy {
+	t.Helper()
+	const info = "# Server\r\nredis_version:7.2.4\r\nredis_mode:standalone\r\n\r\n# Replication\r\nrole:master\r\n"
+	echo := resp.AppendCommand(nil, "ECHO", info)
+	return NewFilteringProxy(t, addr, Filters{Requests: func(data []byte) []byte {
+		return infoRequest.ReplaceAllLiteral(data, echo)
+	}})
 }

@@ -18,13 +18,14 @@ import (
 
 // Endpoint says how to reach a server and log in.
 type Endpoint struct {
-	Addr           string      // host:port, or a path if Unix is set
-	Unix           bool        // Addr names a Unix socket
-	User, Password string      // "" for the default user, and for no password
-	PasswordHint   string      // how to give a password, for WithHint; may be ""
-	DB             int         // the database to select
-	RESP3          bool        // switch to RESP3 after logging in
-	TLS            *tls.Config // nil for no TLS; see TLSConfig
+	Addr           string        // host:port, or a path if Unix is set
+	Unix           bool          // Addr names a Unix socket
+	User, Password string        // "" for the default user, and for no password
+	PasswordHint   string        // how to give a password, for WithHint; may be ""
+	PasswordFile   *PasswordFile // where Password has come from, if that may change; otherwise nil
+	DB             int           // the database to select
+	RESP3          bool          // switch to RESP3 after logging in
+	TLS            *tls.Config   // nil for no TLS; see TLSConfig
 
 	VerifyName bool   // the certificate must name the server; TLS must then come from tlsconfig.Client.Load
 	Announced  string // the host name that the server's cluster announces for it, or ""
@@ -46,6 +47,20 @@ func (e Endpoint) At(addr string) Endpoint {
 	e.Announced = ""
 	e.Addr, e.Unix = net.JoinHostPort(cmp.Or(host, e.host()), port), false
 	return e
+}
+
+// As returns e with another login.
+func (e Endpoint) As(user, password string) Endpoint {
+	e.User, e.Password, e.PasswordFile = user, password, nil
+	return e
+}
+
+// CurrentPassword returns the password to log in with now.
+func (e Endpoint) CurrentPassword() string {
+	if e.PasswordFile == nil {
+		return e.Password
+	}
+	return cmp.Or(e.PasswordFile.read(), e.Password)
 }
 
 func (e Endpoint) host() string {
@@ -91,10 +106,11 @@ func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
 
 // Login returns the commands that prepare a new connection: AUTH, SELECT and HELLO, as needed.
 func (e Endpoint) Login() (commands [][]string) {
+	password := e.CurrentPassword()
 	if e.User != "" {
-		commands = append(commands, []string{"AUTH", e.User, e.Password})
-	} else if e.Password != "" {
-		commands = append(commands, []string{"AUTH", e.Password})
+		commands = append(commands, []string{"AUTH", e.User, password})
+	} else if password != "" {
+		commands = append(commands, []string{"AUTH", password})
 	}
 	if e.DB != 0 {
 		commands = append(commands, []string{"SELECT", strconv.Itoa(e.DB)})

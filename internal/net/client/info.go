@@ -1,6 +1,7 @@
 package client
 
 import (
+	"iter"
 	"strconv"
 	"strings"
 )
@@ -66,4 +67,47 @@ func (i Info) IsReplica() bool { return i["role"] == "slave" }
 // Follows reports whether the server is a connected replica with the same replication ID as other.
 func (i Info) Follows(other Info) bool {
 	return i["master_link_status"] == "up" && i["master_replid"] == other["master_replid"]
+}
+
+// IsSigrun reports whether the server is neither Valkey nor Redis.
+func (i Info) IsSigrun() bool { return i["sigrun_version"] != "" }
+
+// Product returns the product and its version. Sigrun and Valkey also report the versions that they stand in for.
+func (i Info) Product() string {
+	switch {
+	case i.IsSigrun():
+		return "Sigrun " + i["sigrun_version"]
+	case i["valkey_version"] != "":
+		return "Valkey " + i["valkey_version"]
+	}
+	return "Redis " + i["redis_version"]
+}
+
+// IsSentinel reports whether the server is a Sentinel.
+func (i Info) IsSentinel() bool { return i["sentinel_masters"] != "" }
+
+// InCluster reports whether the server is a cluster node.
+func (i Info) InCluster() bool { return i["cluster_enabled"] == "1" }
+
+// InGroup reports whether the server is a member of a quorum group.
+func (i Info) InGroup() bool { return i["quorum_state"] != "" }
+
+// Identity returns a name that lasts as long as a primary's settings and acknowledged writes do. A server forgets
+// both when it restarts. A group keeps them under any leader, and has one replication ID for life.
+func (i Info) Identity() string {
+	if i.InGroup() {
+		return i["master_replid"]
+	}
+	return i["run_id"]
+}
+
+// Numbered yields the parts of the fields name0, name1 and so on.
+func (i Info) Numbered(name string) iter.Seq[Info] {
+	return func(yield func(Info) bool) {
+		for n := 0; i[name+strconv.Itoa(n)] != ""; n++ {
+			if !yield(i.Parts(name + strconv.Itoa(n))) {
+				return
+			}
+		}
+	}
 }

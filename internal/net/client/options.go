@@ -118,6 +118,9 @@ func (o *Options) Resolve(getenv func(string) string) (Endpoint, error) {
 		return Endpoint{}, err
 	}
 	e.PasswordHint = o.Passwords.Hint()
+	if o.Password == "" {
+		e.PasswordFile = o.Passwords.File(getenv)
+	}
 	e.User, e.Password, err = o.Passwords.Complete(o.User, o.Password, getenv)
 	return e, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
@@ -59,6 +60,34 @@ func (s PasswordSource) RolePassword(getenv func(string) string) (string, error)
 		return "", fmt.Errorf("%s_FILE: %w", s.variable(), err)
 	}
 	return password, nil
+}
+
+// PasswordFile is a file whose password may be replaced at any time, as the short-lived tokens of IAM are. It is safe
+// for concurrent use.
+type PasswordFile struct {
+	// Accepted is set once a server has accepted a password from the file. A later refusal may then only mean that the
+	// server has learned the next password first.
+	Accepted atomic.Bool
+
+	path string
+}
+
+// File returns the file from which Complete takes the password if the command line has none. It returns nil if there is
+// no such file, or if that is a pipe, which can be read only once.
+func (s PasswordSource) File(getenv func(string) string) *PasswordFile {
+	path := getenv(s.variable() + "_FILE")
+	info, err := vfs.OS("").Stat(path)
+	if s.Role == "" || getenv(s.variable()) != "" || err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	return &PasswordFile{path: path}
+}
+
+// read returns "" while the file is being replaced.
+func (f *PasswordFile) read() string {
+	content, _ := vfs.ReadFile(vfs.OS(""), f.path)
+	password, _ := textfile.Secret(content)
+	return password
 }
 
 func (s PasswordSource) variable() string { return "SIGRUN_" + strings.ToUpper(s.Role) + "_PASSWORD" }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -78,4 +79,18 @@ func (i Info) Shards() iter.Seq2[int64, Info] {
 			}
 		}
 	}
+}
+
+// ShardTrouble says why the shards of a cluster of groups may not show each key once, even though all of them answer.
+// It returns "" for any other set-up.
+func (i Info) ShardTrouble() string {
+	for id, shard := range i.Shards() {
+		if shard["state"] == "recovering" {
+			return fmt.Sprintf("shard %d is recovering, and shows none of its keys", id)
+		}
+	}
+	if i.Int("shard_open_move") != 0 {
+		return "slots are moving between the shards, so keys may be missed or counted twice"
+	}
+	return ""
 }

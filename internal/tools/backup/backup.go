@@ -1,11 +1,9 @@
 // Package backup takes, lists and verifies backups of running servers. Its parts are:
 //
-//	shards   finds the servers behind an address, and starts their snapshots at one instant
 //	archive  the files of a backup, their checksums, and which backups can be deleted
 //	store    a folder, or a bucket of an S3-compatible service
 //	follow   stores the replication stream of a shard, for a restore to any point in time
 //	restore  loads a backup into a directory, a running server or a scratch server
-//	report   results, warnings and progress
 package backup
 
 import (
@@ -20,13 +18,13 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
 // Job says what to back up, and where to.
 type Job struct {
-	Source   shards.Seed
+	Source   deployment.Seed
 	Store    archive.Store
 	Name     string        // the source's name in the store; "" derives it from the address
 	Keep     int           // number of good backups of this source to keep; 0 for all
@@ -34,7 +32,7 @@ type Job struct {
 	Out      report.Printer
 	// Reload, unless nil, returns Source with its password and certificates read anew. A job that keeps running calls
 	// it before it connects, from any goroutine.
-	Reload func() (shards.Seed, error)
+	Reload func() (deployment.Seed, error)
 
 	segmentTime time.Duration // set by Follow
 }
@@ -55,7 +53,7 @@ func (j Job) name() string { return cmp.Or(j.Name, defaultName(j.Source)) }
 // take stores a backup of the servers behind a seed, unless check finds that it is not what the caller needs. It waits
 // up to maxWait for a cluster to settle. summary tells the user what the backup covers.
 func (j Job) take(
-	ctx context.Context, from shards.Seed, maxWait time.Duration, check func(*archive.Backup) error,
+	ctx context.Context, from deployment.Seed, maxWait time.Duration, check func(*archive.Backup) error,
 ) (b *archive.Backup, summary string, err error) {
 	began := j.Out.Clock.Mono()
 	b, err = archive.Begin(ctx, j.Store, j.name(), j.Out.Clock.Wall().Time())
@@ -81,7 +79,7 @@ func (j Job) take(
 	}
 	elapsed := j.Out.Clock.Mono().Sub(began).Round(time.Millisecond)
 	return b, fmt.Sprintf("Backed up %s of %s to %s as %s (%s, %v): all databases and %s.", report.Keys(total.Keys),
-		subject, j.Store, b.ID, report.Bytes(total.Size), elapsed, shards.DescribeSlots(b.Slots())), nil
+		subject, j.Store, b.ID, report.Bytes(total.Size), elapsed, deployment.DescribeSlots(b.Slots())), nil
 }
 
 // Repeat runs the job now and then at each interval, until ctx ends. Only a failure of the first run ends it,
@@ -106,7 +104,7 @@ func (j Job) Repeat(ctx context.Context, interval time.Duration) error {
 }
 
 // freshSource returns Source with reloaded credentials. It keeps the old credentials if they cannot be read.
-func (j Job) freshSource() shards.Seed {
+func (j Job) freshSource() deployment.Seed {
 	if j.Reload == nil {
 		return j.Source
 	}
@@ -120,7 +118,7 @@ func (j Job) freshSource() shards.Seed {
 
 // defaultName is the address, with this machine's name for the loopback. Otherwise machines that each back up their
 // own server to one bucket would prune each other's backups.
-func defaultName(source shards.Seed) string {
+func defaultName(source deployment.Seed) string {
 	host, port, _ := net.SplitHostPort(source.Addr)
 	if source.Unix { // the path tells the servers of one machine apart
 		host = "localhost"
@@ -131,13 +129,13 @@ func defaultName(source shards.Seed) string {
 		host = cmp.Or(machine, host)
 	}
 	name := net.JoinHostPort(host, port)
-	if source.Primary != "" {
-		name += "/" + source.Primary
+	if source.Sentinel != "" {
+		name += "/" + source.Sentinel
 	}
 	return name
 }
 
-func (j Job) writeShards(ctx context.Context, b *archive.Backup, from shards.Seed, maxWait time.Duration) error {
+func (j Job) writeShards(ctx context.Context, b *archive.Backup, from deployment.Seed, maxWait time.Duration) error {
 	snapshot, err := from.Snapshot(ctx, maxWait, j.MaxPause, j.Out)
 	if err != nil {
 		return err
@@ -150,20 +148,22 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup, from shards.See
 
 	var expected int64
 	for _, s := range snapshot.Shards {
+		const staleSeconds = 15 // by default, a primary pings its replicas every 10 s
+		if silent := s.Info.Int("master_last_io_seconds_ago"); silent > staleSeconds {
+			j.Out.Warn("%s is a replica that has not heard from its primary for %d seconds", s.Addr, silent)
+		}
 		expected += s.Info.Keys()
 	}
 	meter := j.Out.Meter("Backing up", report.Keys, expected)
 	b.Shards = make([]archive.Shard, len(snapshot.Shards))
-	return snapshot.Shards.Each(ctx, func(ctx context.Context, i int, s *shards.Shard) error {
-		return snapshot.Pending[i].Read(ctx, func(file io.Reader) error {
-			return writeShard(ctx, b, i, file, s, meter)
-		})
+	return deployment.Each(ctx, snapshot.Shards, func(ctx context.Context, i int, s *deployment.SnapshotShard) error {
+		return s.Pending.Read(ctx, func(file io.Reader) error { return writeShard(ctx, b, i, file, s.Primary, meter) })
 	})
 }
 
 // writeShard stores the snapshot of a server as shard i of b.
 func writeShard(
-	ctx context.Context, b *archive.Backup, i int, file io.Reader, of *shards.Shard, meter *report.Meter,
+	ctx context.Context, b *archive.Backup, i int, file io.Reader, of *deployment.Primary, meter *report.Meter,
 ) error {
 	return b.WriteShard(ctx, i, func(w io.Writer) (err error) {
 		b.Shards[i], err = scan(io.TeeReader(file, w), of, meter)

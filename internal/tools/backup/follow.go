@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -39,7 +39,7 @@ type supervisor struct {
 
 	mu         sync.Mutex             // guards what follows, and the state of each shardArchiver
 	archivers  map[int]*shardArchiver // by shard number
-	layout     shards.Layout          // the newest cluster layout seen
+	layout     deployment.Layout      // the newest cluster layout seen
 	lastBackup time.Time              // time of the last backup of all shards; zero if none
 	failures   error                  // errors from archivers that have ended
 }
@@ -127,7 +127,7 @@ func (s *supervisor) run() error {
 func (s *supervisor) startKnownShards() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.archiverOf(shards.Coordinator)
+	s.archiverOf(deployment.Coordinator)
 	for _, b := range s.earlier.recent() {
 		if !b.IsPartial() && b.Problem == nil {
 			now := s.Out.Clock.Wall().Time()
@@ -137,7 +137,7 @@ func (s *supervisor) startKnownShards() {
 			continue
 		}
 		for i, shard := range b.Shards {
-			s.noteLayout(shards.LayoutIn([]byte(shard.Record)), true)
+			s.noteLayout(deployment.LayoutIn([]byte(shard.Record)), true)
 			if len(shard.Members) > 0 {
 				s.archiverOf(b.Number(i)).members = shard.Members
 			}
@@ -194,7 +194,7 @@ func (s *supervisor) archiverEnded(a *shardArchiver, err error) {
 // noteLayout starts archivers for the new shards in a layout, and reports whether the layout may be of the source's
 // cluster. Only the user's own address can introduce another cluster, because a member's old address may lead anywhere.
 // The caller holds mu.
-func (s *supervisor) noteLayout(l shards.Layout, isFromSource bool) (isOurs bool) {
+func (s *supervisor) noteLayout(l deployment.Layout, isFromSource bool) (isOurs bool) {
 	l.Cluster = cmp.Or(l.Cluster, s.layout.Cluster)
 	isOtherCluster := s.layout.Cluster != "" && l.Cluster != s.layout.Cluster
 	if isOtherCluster && !isFromSource {
@@ -220,7 +220,7 @@ func (s *supervisor) untilDue() time.Duration {
 
 func (s *supervisor) backUpAll(maxWait time.Duration) error {
 	s.mu.Lock()
-	coordinator := s.archivers[shards.Coordinator]
+	coordinator := s.archivers[deployment.Coordinator]
 	s.mu.Unlock()
 	seed := coordinator.currentSeed()
 	seed.Alone = false
@@ -230,7 +230,7 @@ func (s *supervisor) backUpAll(maxWait time.Duration) error {
 // backUp takes a backup and makes it the base of its shards' streams. After a backup of all shards, it prunes old
 // backups.
 func (s *supervisor) backUp(
-	ctx context.Context, seed shards.Seed, maxWait time.Duration, check func(*archive.Backup) error,
+	ctx context.Context, seed deployment.Seed, maxWait time.Duration, check func(*archive.Backup) error,
 ) error {
 	b, summary, err := s.take(ctx, seed, maxWait, check)
 	if err != nil {

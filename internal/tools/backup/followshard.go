@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/follow"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/replstream"
 	"sigrun/internal/tools/shared/report"
 )
@@ -163,7 +163,7 @@ func (a *shardArchiver) currentBase() *archive.Period {
 }
 
 // currentSeed returns the address that has last led to the shard.
-func (a *shardArchiver) currentSeed() shards.Seed {
+func (a *shardArchiver) currentSeed() deployment.Seed {
 	source := a.parent.freshSource()
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
@@ -176,21 +176,21 @@ func (a *shardArchiver) currentSeed() shards.Seed {
 }
 
 // seedAt returns a seed with the source's login that stands for the one server or group at an address.
-func seedAt(source shards.Seed, addr string) shards.Seed {
+func seedAt(source deployment.Seed, addr string) deployment.Seed {
 	if addr != source.Addr {
-		source = shards.Seed{Endpoint: source.At(addr), Timeout: source.Timeout}
+		source.Endpoint, source.Sentinel = source.At(addr), ""
 	}
 	source.Alone = true
 	return source
 }
 
 // Seeds implements follow.Owner.
-func (a *shardArchiver) Seeds() (seeds []shards.Seed) {
+func (a *shardArchiver) Seeds() (seeds []deployment.Seed) {
 	source := a.parent.freshSource()
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	addrs := slices.Concat(a.announced, a.members, []string{source.Addr})
-	if a.Shard == shards.Coordinator { // a single group may be reachable only through the user's address
+	if a.Shard == deployment.Coordinator { // a single group may be reachable only through the user's address
 		addrs = slices.Insert(addrs, 0, source.Addr)
 	}
 	for _, addr := range addrs {
@@ -200,7 +200,7 @@ func (a *shardArchiver) Seeds() (seeds []shards.Seed) {
 }
 
 // Identify implements follow.Owner.
-func (a *shardArchiver) Identify(seed shards.Seed, server *shards.Shard) error {
+func (a *shardArchiver) Identify(seed deployment.Seed, server *deployment.Primary) error {
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	isOurs := a.parent.noteLayout(server.Layout(), seed.Addr == a.parent.Source.Addr)
@@ -215,7 +215,7 @@ func (a *shardArchiver) Identify(seed shards.Seed, server *shards.Shard) error {
 }
 
 // Connected implements follow.Owner.
-func (a *shardArchiver) Connected(seed shards.Seed, from, start replstream.Position) {
+func (a *shardArchiver) Connected(seed deployment.Seed, from, start replstream.Position) {
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	a.connectedAt, a.lastFailure, a.reminder = seed.Addr, nil, report.Reminder{}
@@ -245,7 +245,7 @@ func (a *shardArchiver) Unreachable(err error) {
 
 // Recorded implements follow.Owner.
 func (a *shardArchiver) Recorded(record []byte) {
-	layout := shards.LayoutIn(record)
+	layout := deployment.LayoutIn(record)
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	a.parent.noteLayout(layout, a.connectedAt == a.parent.Source.Addr)
@@ -260,5 +260,5 @@ func (a *shardArchiver) IsRemoved() bool {
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	layout := &a.parent.layout
-	return a.Shard != shards.Coordinator && a.cluster == layout.Cluster && layout.Addrs[a.Shard] == nil
+	return a.Shard != deployment.Coordinator && a.cluster == layout.Cluster && layout.Addrs[a.Shard] == nil
 }

@@ -12,7 +12,7 @@ import (
 
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/restore"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -189,7 +189,7 @@ func goesBeyond(stream *archive.Stream, p archive.Period) bool {
 
 // subject names a shard in messages.
 func (h history) subject(shard int) string {
-	if shard == shards.Coordinator && len(h.shards()) <= 1 {
+	if shard == deployment.Coordinator && len(h.shards()) <= 1 {
 		return h.name
 	}
 	return fmt.Sprintf("%s, shard %d,", h.name, shard)

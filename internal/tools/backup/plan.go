@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/restore"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
@@ -150,7 +150,7 @@ func (p *plan) divide(ctx context.Context, periods []archive.Period, gaps error)
 }
 
 func (p *plan) describeMissing(missing *hashslot.SlotSet) error {
-	err := fmt.Errorf("the store has a gap there for %s", shards.DescribeSlots(missing))
+	err := fmt.Errorf("the store has a gap there for %s", deployment.DescribeSlots(missing))
 	if last := archive.LastKnown(p.states, missing); last != 0 {
 		err = fmt.Errorf("%w; their former shards have them with --until %s", err, report.Time(last))
 	}
@@ -210,7 +210,7 @@ func (s Selection) replay(ctx context.Context, to archive.Store, parts []*archiv
 	b.ID, b.Shards = "the archive", make([]archive.Shard, len(parts))
 	for i, p := range parts {
 		err := s.Loader().Replay(ctx, p, func(c *remote.Conn) error {
-			scratch := &shards.Shard{Conn: c, Number: p.ShardNumber(), Slots: &p.Slots}
+			scratch := &deployment.Primary{Conn: c, Number: p.ShardNumber(), Slots: &p.Slots, IsShard: true}
 			return c.Snapshot(ctx, func(file io.Reader) error {
 				return writeShard(ctx, b, i, file, scratch, s.Out.Meter("Saving", report.Keys, 0))
 			})

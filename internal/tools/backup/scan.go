@@ -10,14 +10,14 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/replstream"
 	"sigrun/internal/tools/shared/report"
 )
 
 // scan reads the snapshot of a shard to its end, and describes it. It checks the structure and the server's own
 // checksum, because ours would also vouch for what was damaged on its way here.
-func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard, error) {
+func scan(file io.Reader, of *deployment.Primary, meter *report.Meter) (archive.Shard, error) {
 	sink := &scanSink{slots: of.Slots}
 	stats, err := sink.read(file, meter)
 	if err != nil {
@@ -27,7 +27,7 @@ func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard,
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
 	shard.Number, shard.Position, shard.Members = of.Number, sink.position, of.Members()
 	shard.Time = of.Info.Int("server_time_usec") / 1000
-	if of.Slots != nil {
+	if of.IsShard {
 		shard.SetSlots(of.Slots)
 	}
 	if sink.record != "" {
@@ -49,7 +49,7 @@ func scanPosition(file io.Reader, meter *report.Meter) (replstream.Position, err
 // scanSink refuses what belongs to another shard, so that no key is in a backup twice.
 type scanSink struct {
 	rdb.Discard
-	slots      *hashslot.SlotSet // nil for all
+	slots      *hashslot.SlotSet
 	lastDB     int
 	unreported int // keys not yet added to the progress meter
 	position   replstream.Position
@@ -93,7 +93,7 @@ func (s *scanSink) SelectDB(db int) error {
 
 // Key implements rdb.Sink.
 func (s *scanSink) Key(key []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
-	if s.slots != nil && !s.slots.Has(hashslot.Slot(key)) {
+	if !s.slots.Has(hashslot.Slot(key)) {
 		return fmt.Errorf("it has keys in slot %d, which belongs to another shard; let the resharding finish, "+
 			"or run sigrun cli --cluster fix", hashslot.Slot(key))
 	}

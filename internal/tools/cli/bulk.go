@@ -17,20 +17,19 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/modes"
 	"sigrun/internal/tools/shared/bulk"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/format"
-	"sigrun/internal/tools/shared/gateway"
 	"sigrun/internal/tools/shared/report"
 	"sigrun/internal/tools/shared/syntax"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // bulkRun is one use of --delete, --expire, --export or --import.
 type bulkRun struct {
 	program *program
-	job     bulk.Job         // each pass runs a copy
-	out     io.Writer        // for counts and results
-	total   int64            // the keys that the first pass has counted
-	layout  *topology.Layout // from the last pass; nil if that only read a file
+	job     bulk.Job               // each pass runs a copy
+	out     io.Writer              // for counts and results
+	total   int64                  // the keys that the first pass has counted
+	layout  *deployment.Deployment // from the last pass; nil if that only read a file
 }
 
 // bulkPass is a pass over the keys.
@@ -44,10 +43,7 @@ type bulkPlan struct {
 }
 
 func (p *program) runBulk() error {
-	switch err := p.dispatchBulk(); {
-	case errors.Is(err, gateway.ErrRevoked):
-		return fmt.Errorf("Error: %w\n%s", err, p.session.Endpoint.PasswordHint)
-	case err != nil:
+	if err := p.dispatchBulk(); err != nil {
 		return fmt.Errorf("Error: %w", err)
 	}
 	return nil
@@ -66,10 +62,8 @@ func (p *program) dispatchBulk() error {
 		return err
 	}
 	selection.DB = p.session.Endpoint.DB
-	g := gateway.New(p.session.Endpoint, clock.Real)
-	defer g.Close()
 
-	b := &bulkRun{program: p, job: bulk.Job{Gateway: g, Selection: selection}, out: p.session.Out}
+	b := &bulkRun{program: p, job: bulk.Job{Server: p.session.Endpoint, Selection: selection}, out: p.session.Out}
 	actions := map[string]func(value string) error{
 		"--delete": b.delete, "--expire": b.expire, "--export": b.export, "--import": b.importFile,
 	}

@@ -11,8 +11,9 @@ import (
 
 	"sigrun/internal/tools/backup"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -34,7 +35,7 @@ func (c *Console) forBackupUsers(next endpoint) endpoint {
 		}
 		// Only the seed is asked: a user may run a replica of their own, which would allow anything.
 		reply, err := r.session.gateway.Do(r.ctx, gateway.Target{}, "ACL", "DRYRUN", r.session.User, "PSYNC", "?", "-1")
-		if err != nil && !gateway.IsReply(err, "NOPERM") {
+		if err != nil && !remote.HasCode(err, "NOPERM") {
 			return nil, fmt.Errorf("cannot check your permissions (%w). Use sigrun backup list instead", err)
 		}
 		if err != nil || reply.Text != "OK" {
@@ -97,7 +98,7 @@ func (c *Console) takeBackup(r *request, _ struct{}) (any, error) {
 	if err := r.caller("").CheckUnlocked("A backup"); err != nil {
 		return nil, err
 	}
-	source := shards.Seed{Endpoint: r.session.gateway.SeedEndpoint(), Timeout: backupTimeout}
+	source := deployment.Seed{Endpoint: r.session.gateway.SeedEndpoint(), Timeout: backupTimeout}
 	return nil, c.startBackupTask(r.session, "Backup", func(ctx context.Context, out report.Printer) error {
 		job := backup.Job{Source: source, Name: c.BackupName, MaxPause: backupMaxPause, Out: out}
 		job.Store = archive.Store{Store: c.Backups}

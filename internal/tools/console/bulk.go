@@ -49,7 +49,11 @@ func (r *request) runBulk() (any, error) {
 	}
 	ctx, stop := context.WithCancel(r.ctx)
 	defer stop()
-	job := &bulk.Job{Gateway: r.session.gateway, Selection: in.Selection, MaxValue: maxBulkValue}
+	server, err := r.session.gateway.Endpoint(ctx, in.Node)
+	if err != nil {
+		return nil, err
+	}
+	job := &bulk.Job{Server: server, Selection: in.Selection, MaxValue: maxBulkValue}
 	action, known := map[string]bulkAction{
 		"count":  {"SCAN", false, func() error { return job.Count(ctx) }},
 		"export": {"DUMP", false, func() error { return job.Export(ctx, r.response) }},
@@ -81,7 +85,7 @@ func (r *request) runBulk() (any, error) {
 			r.heartbeat(in.Action, stop)
 		}
 	}
-	err := action.run()
+	err = action.run()
 	outcome := bulkStatus{Report: job.Report, Ended: true, Stopped: errors.Is(err, context.Canceled)}
 	if err != nil && !outcome.Stopped {
 		outcome.Error = err.Error()

@@ -6,8 +6,10 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/console/decode"
 	"sigrun/internal/tools/console/keys"
 	"sigrun/internal/tools/shared/bulk"
@@ -41,7 +43,7 @@ func (r *request) tree(in treeRequest) (any, error) {
 
 type listRequest struct {
 	bulk.Filter
-	Prefix *gateway.Bytes
+	Prefix gateway.Bytes
 	From   keys.Position
 }
 
@@ -94,18 +96,39 @@ func (r *request) downloadFrom(in downloadRequest) (result any, err error) {
 		return nil, err
 	}
 	defer c.Close()
-	err = c.Until(r.ctx, func() error {
-		value, size, err := c.Stream(in.Command)
+	c.MaxReplies = 0
+	err = c.Exchange(r.ctx, func(conn *client.Conn) error {
+		size, err := beginString(conn, in.Command)
 		if err != nil {
 			return err
 		}
 		r.beginAttachment()
 		r.response.Header().Set("Content-Length", strconv.FormatInt(size, 10)) // lets the browser detect truncation
 		result = streamed{}
-		_, err = io.Copy(r.response, value)
+		_, err = io.CopyN(r.response, conn.In, size)
 		return err
 	})
 	return result, err
+}
+
+// beginString sends a command that replies with one string, and reads the reply as far as that string's size.
+func beginString(conn *client.Conn, command []string) (size int64, err error) {
+	if err := conn.Send(command); err != nil {
+		return 0, err
+	}
+	line, err := conn.In.ReadSlice('\n')
+	if err != nil {
+		return 0, err
+	}
+	rest := strings.TrimSpace(string(line[1:]))
+	if line[0] == '-' {
+		return 0, client.Error(rest)
+	}
+	size, err = strconv.ParseInt(rest, 10, 64)
+	if line[0] != '$' || err != nil || size < 0 {
+		return 0, client.Error("there is no such value")
+	}
+	return size, nil
 }
 
 func (r *request) beginAttachment() {
@@ -137,7 +160,7 @@ func (r *request) listen(in listenRequest) (result any, err error) {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(r.ctx, listenTime)
 	defer cancel()
-	err = c.Until(ctx, func() error {
+	err = c.Exchange(ctx, func(c *client.Conn) error {
 		if _, err := c.Do(subscribeCommands[in.Kind], string(in.Channel)); err != nil {
 			return err
 		}
@@ -147,7 +170,7 @@ func (r *request) listen(in listenRequest) (result any, err error) {
 	return result, err
 }
 
-func (r *request) relayMessages(c *gateway.Conn) error {
+func (r *request) relayMessages(c *client.Conn) error {
 	r.response.Header().Set("Content-Type", "application/x-ndjson")
 	r.response.Header().Set("X-Accel-Buffering", "no") // for nginx
 	lines := json.NewEncoder(r.response)

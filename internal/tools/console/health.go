@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/tools/console/findings"
 	"sigrun/internal/tools/shared/gateway"
 	"sigrun/internal/tools/shared/pretty"
-	"sigrun/internal/tools/shared/topology"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // This file has the endpoints that report the status of the session and its servers.
@@ -57,22 +57,21 @@ func (r *request) status(in statusRequest) (any, error) {
 		commands = append(commands, []string{"INFO", "default", "sigrun"})
 	}
 	var s nodeStatus
-	err := r.session.gateway.With(ctx, gateway.Target{Node: in.Node}, func(c *gateway.Conn) error {
-		s.Touches = c.Touches
-		replies, err := c.Pipeline(commands...)
-		if err == nil && gateway.IsReply(replies[len(replies)-1].Err, "ERR syntax") {
-			replies, err = c.Pipeline(commands[0], []string{"INFO"}) // before Redis 7, INFO accepts only one section
+	err := r.session.gateway.With(ctx, gateway.Target{Node: in.Node}, func(ctx context.Context, c *remote.Conn) error {
+		s.Touches = remote.Unavailable(c.NoTouchErr)
+		replies, err := c.Pipeline(ctx, commands...)
+		if err == nil && remote.HasCode(replies[len(replies)-1].Err, "ERR syntax") {
+			replies, err = c.Pipeline(ctx, commands[0], []string{"INFO"}) // before Redis 7, INFO takes one section
 		}
 		s.read(client.Reply{Elems: replies})
 		if err != nil || in.SkipInfo || s.Trouble != "" { // without a leader, PING would close the connection
 			return err
 		}
-		ping, err := c.Do("PING")
-		if ping.Err == nil {
+		if _, err = c.Do(ctx, "PING"); !remote.Refused(err) {
 			return err
 		}
-		if !gateway.Unavailable(ping.Err) {
-			s.Trouble = ping.Err.Error()
+		if !remote.Unavailable(err) {
+			s.Trouble = err.Error()
 		}
 		return nil
 	})
@@ -85,7 +84,7 @@ func (s *nodeStatus) read(replies client.Reply) {
 	s.Mode, s.Role = hello.Field("mode").Text, hello.Field("role").Text
 	s.Info = client.ParseInfo(info.Text)
 	if len(s.Info) > 0 {
-		s.Version = topology.Version(s.Info)
+		s.Version = s.Info.Product()
 	}
 	if info.Err != nil {
 		s.NoInfo = info.Err.Error()

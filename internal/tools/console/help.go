@@ -96,7 +96,7 @@ func (r *request) names(t gateway.Target, m syntax.Match, prefix string) (names 
 			names = indexes.Texts()
 		case arg.Type == command.ArgKey:
 			filter := bulk.Filter{Target: t, Separator: ":", Match: gateway.Bytes(prefixes.Glob(prefix, ":") + "*")}
-			page, _ := keys.List(r.ctx, r.session.gateway, filter, nil, keys.Position{})
+			page, _ := keys.List(r.ctx, r.session.gateway, filter, "", keys.Position{})
 			for _, k := range cmp.Or(page, &keys.Page{}).Keys {
 				names = append(names, string(k.Name))
 			}

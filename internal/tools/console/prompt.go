@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/tools/console/policy"
 	"sigrun/internal/tools/shared/gateway"
 	"sigrun/internal/tools/shared/pretty"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/syntax"
 	"sigrun/internal/tools/shared/topology"
 )
@@ -29,7 +30,7 @@ const (
 type prompt struct {
 	tab    string
 	target gateway.Target
-	conn   *gateway.Conn
+	conn   *remote.Conn
 	transaction
 }
 
@@ -205,12 +206,9 @@ func (p *prompt) run(ctx context.Context, line []string) (reply client.Reply, er
 		_, err := p.run(ctx, []string{"DISCARD"})
 		return client.Reply{Kind: resp.Error, Err: errors.New("EXECABORT the console rejected a command")}, err
 	}
-	err = p.conn.Until(ctx, func() error {
-		replies, err := p.conn.Pipeline(line)
-		reply = client.Reply{Elems: replies}.At(0)
-		return err
-	})
-	aborted := gateway.IsReply(reply.Err, "EXECABORT", "MOVED", "ASK", "CROSSSLOT", "CLUSTERDOWN", "TRYAGAIN")
+	replies, err := p.conn.Pipeline(ctx, line)
+	reply, err = client.Reply{Elems: replies}.At(0), gateway.Explain(p.conn.Addr, err)
+	aborted := remote.HasCode(reply.Err, "EXECABORT", "MOVED", "ASK", "CROSSSLOT", "CLUSTERDOWN", "TRYAGAIN")
 	switch {
 	case name == "exec" && (aborted || reply.Err == nil), name == "discard" && reply.Err == nil:
 		p.transaction = transaction{}

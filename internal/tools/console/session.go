@@ -53,8 +53,7 @@ type session struct {
 
 // newSession returns a session that is not registered yet. The caller must end it or add it.
 func (c *Console) newSession(login Credentials) *session {
-	seed := c.Server
-	seed.User, seed.Password = login.User, login.Password
+	seed := c.Server.As(login.User, login.Password)
 	login.User = cmp.Or(login.User, "default")
 	s := &session{Credentials: login, began: c.Clock.Mono(), gateway: gateway.New(seed, c.Clock)}
 	s.running = make(chan struct{}, maxRequests)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"sigrun/internal/tools/shared/definitions"
-	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/verify"
 )
@@ -18,7 +17,7 @@ import (
 func (c *checker) databases() {
 	for _, p := range c.pairs() {
 		count := p.to.settings.Field("databases").Int()
-		if deployment.InCluster(p.to.info) {
+		if p.to.info.InCluster() {
 			count = max(p.to.settings.Field("cluster-databases").Int(), 1)
 		}
 		for _, db := range slices.Sorted(maps.Keys(p.from.info.Databases())) {

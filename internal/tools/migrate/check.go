@@ -10,8 +10,6 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/dataset"
-	"sigrun/internal/tools/shared/deployment"
-	"sigrun/internal/tools/shared/topology"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -135,7 +133,7 @@ func (c *checker) summarize(ctx context.Context) error {
 func (s *side) summary(selection dataset.Selection) Summary {
 	sum := Summary{
 		Address:   s.Addr,
-		Version:   topology.Version(s.primaries[0].info),
+		Version:   s.primaries[0].info.Product(),
 		Primaries: len(s.primaries),
 		Keys:      s.sum(selection.MaxKeys),
 		Memory:    s.sum(func(info client.Info) int64 { return info.Int("used_memory") + info.ColdBytes() }),
@@ -177,38 +175,6 @@ func (c *checker) canSwapRoles() bool {
 	return areSingle && cmp.Or(src.noFailover, src.noConfig, dst.noReplicaOf, dst.noConfig, dst.noPsync) == nil
 }
 
-// cutOver says what the cutover does to the source. If that will not follow the target, somebody has to stop the writes
-// to it.
-func (c *checker) cutOver() {
-	if c.limitsTarget() {
-		c.warn("So that the data stays small enough for a rollback, the target will neither compress nor offload it, " +
-			"and gets at most the source's maxmemory. --no-way-back does without.")
-	}
-	if c.Method == byReplication {
-		if c.source.any((*serverFacts).beforeRedis7) {
-			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
-				"Its log will show errors.")
-		}
-		return
-	}
-
-	c.warn("The source will not receive the writes that follow the cutover. A rollback copies all data back.")
-	if c.canFence() || c.options.WritersStopped {
-		return
-	}
-	const cannotFence = "This tool cannot stop writes to %s. " +
-		"Pass --writers-stopped, and stop them yourself before you confirm the cutover."
-	what := "the source"
-	if !c.options.Selection.IsAll() {
-		what = "only the selected keys"
-	}
-	if c.options.Confirm == nil { // this run ends before the cutover
-		c.warn(cannotFence, what)
-	} else {
-		c.refuse(cannotFence, what)
-	}
-}
-
 // roles requires primaries whose role nothing else is about to change. The target may already follow the source.
 func (c *checker) roles() {
 	canResume := c.Method == byReplication &&
@@ -236,7 +202,7 @@ func isRetired(s *serverFacts) bool { return s.fenceState() == fenceClosed }
 func (c *checker) primary(s *side, p *server, advice string) {
 	switch {
 	case !p.info.IsReplica():
-	case deployment.InGroup(p.info):
+	case p.info.InGroup():
 		c.refuse("The %s is a member of a quorum group, but does not lead it. "+
 			"Use the port of any member, and not its quorum-local-port.", s.role)
 	default:

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -52,6 +53,10 @@ var ownReads = []string{"hpexpiretime", "pexpiretime", "ft._list", "ft.config", 
 // those that only read. The others are gaps: the target would skip them, and refuse them later.
 func missingCommands(ctx context.Context, p verify.Pair, gaps verify.Gaps) (reads []string, err error) {
 	stats, err := p.Source.Info(ctx, "commandstats")
+	if remote.Refused(err) {
+		gaps["commands"] = fmt.Sprintf("Cannot tell which commands clients have used (%v).", err)
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/topology"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -59,7 +59,7 @@ func (j *job) findShardOrAll(ctx context.Context) error {
 	if j.source.Sentinel != "" || j.target.Sentinel != "" {
 		return j.find(ctx)
 	}
-	seeds := verify.Pair{Source: j.source.connect(j.source.Endpoint), Target: j.target.connect(j.target.Endpoint)}
+	seeds := verify.Pair{Source: j.source.To(j.source.Endpoint), Target: j.target.To(j.target.Endpoint)}
 	defer seeds.Source.Close()
 	defer seeds.Target.Close()
 	src, dst, err := seeds.Info(ctx, "default")
@@ -84,14 +84,14 @@ func slotsOfShard(ctx context.Context, node *remote.Conn) (*hashslot.SlotSet, er
 	if err != nil {
 		return nil, err
 	}
-	table, err := topology.ClusterNodes(ctx, node.Addr, node.Do)
+	table, err := deployment.ClusterNodes(ctx, node.Addr, node.Do)
 	if err != nil {
 		return nil, err
 	}
 	if len(table.Myself().Open) > 0 || info.Int("shard_open_move") != 0 {
 		return nil, errors.New("slots are moving; try again when they have finished")
 	}
-	return topology.SlotsOfShard(table), nil
+	return deployment.SlotsOfShard(table), nil
 }
 
 // recheckSlots returns an error if the slots of a cluster have moved since findShardOrAll.
@@ -118,7 +118,7 @@ func (s *side) scope() string {
 	if s.found != nil {
 		return s.found.String()
 	}
-	return fmt.Sprintf("only %s, with %s", s.Addr, topology.DescribeSlots(s.primaries[0].slots))
+	return fmt.Sprintf("only %s, with %s", s.Addr, deployment.DescribeSlots(s.primaries[0].slots))
 }
 
 // checkDistinct fails if a server is on both sides.

@@ -187,7 +187,7 @@ func (c *liveCopy) recover(ctx context.Context, err error) error {
 func checkDataSurvived(before, now *deployment.Deployment) error {
 	for _, is := range now.Primaries {
 		for _, was := range before.Primaries {
-			isReplaced := was.Slots == is.Slots && deployment.Identity(was.Info) != deployment.Identity(is.Info)
+			isReplaced := *was.Slots == *is.Slots && was.Info.Identity() != is.Info.Identity()
 			// A stale snapshot has the same history too, but an earlier offset.
 			keptHistory := is.Info["master_replid2"] == was.Info["master_replid"] &&
 				is.Info.Int("second_repl_offset") > was.Info.Offset()

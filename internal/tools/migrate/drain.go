@@ -29,7 +29,7 @@ func (j *job) drain(ctx context.Context) {
 	}
 	d := &drainer{job: j, announced: map[string]bool{}}
 	for _, endpoint := range j.source.endpoints() {
-		conn := j.source.connect(endpoint)
+		conn := j.source.To(endpoint)
 		defer conn.Close()
 		d.servers = append(d.servers, conn)
 	}

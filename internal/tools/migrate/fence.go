@@ -54,7 +54,7 @@ type fence struct{ standbys, primaries []*settingChanges }
 // attach adds the servers of a side that answer, and connects to them. The caller must call close.
 func (f *fence) attach(ctx context.Context, s *side) {
 	for _, endpoint := range s.found.Standbys {
-		conn := s.connect(endpoint)
+		conn := s.To(endpoint)
 		if _, err := conn.Do(ctx, "PING"); err != nil {
 			s.job.say(CuttingOver, "warning: Leaving %s alone on a replica of the %s: %v", fenceSetting, s.role, err)
 			continue
@@ -171,4 +171,36 @@ func (j *job) completeBehind(ctx context.Context, f *fence, complete func() erro
 	took := clock.Real.Mono().Sub(began).Round(time.Millisecond / 10)
 	j.say(CuttingOver, "The target had the last write after %v.", took)
 	return nil
+}
+
+// cutOver says what the cutover does to the source. If that will not follow the target, somebody has to stop the writes
+// to it.
+func (c *checker) cutOver() {
+	if c.limitsTarget() {
+		c.warn("So that the data stays small enough for a rollback, the target will neither compress nor offload it, " +
+			"and gets at most the source's maxmemory. --no-way-back does without.")
+	}
+	if c.Method == byReplication {
+		if c.source.any((*serverFacts).beforeRedis7) {
+			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
+				"Its log will show errors.")
+		}
+		return
+	}
+
+	c.warn("The source will not receive the writes that follow the cutover. A rollback copies all data back.")
+	if c.canFence() || c.options.WritersStopped {
+		return
+	}
+	const cannotFence = "This tool cannot stop writes to %s. " +
+		"Pass --writers-stopped, and stop them yourself before you confirm the cutover."
+	what := "the source"
+	if !c.options.Selection.IsAll() {
+		what = "only the selected keys"
+	}
+	if c.options.Confirm == nil { // this run ends before the cutover
+		c.warn(cannotFence, what)
+	} else {
+		c.refuse(cannotFence, what)
+	}
 }

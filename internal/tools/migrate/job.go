@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -26,6 +25,8 @@ type job struct {
 }
 
 func newJob(o Options) *job {
+	o.Source.Timeout, o.Target.Timeout = o.Timeout, o.Timeout
+	o.Source.SentinelOption, o.Target.SentinelOption = "--source-sentinel", "--target-sentinel"
 	j := &job{options: o}
 	state := stateDir{dir: o.StateDir, warn: j.stateWarning()}
 	j.source = &side{job: j, role: "source", Side: o.Source, state: state}
@@ -81,7 +82,7 @@ func (j *job) pairs() (pairs []pair) {
 				Source: from.Conn, Target: to.Conn, SourceSearch: from.search, TargetSearch: to.search,
 				Accepts: j.options.accepts, Selection: j.options.Selection,
 			}
-			if deployment.InCluster(from.info) || deployment.InCluster(to.info) {
+			if from.info.InCluster() || to.info.InCluster() {
 				p.Slots = from.slots.Intersect(to.slots)
 			}
 			pairs = append(pairs, pair{p, from, to, i})

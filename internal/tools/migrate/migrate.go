@@ -20,7 +20,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/migrate/copier"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/verify"
 )
 
 // method is a way to move the data.
@@ -184,21 +183,6 @@ func awaitConfirmation(ctx context.Context, m method, answer <-chan bool) error 
 	})
 }
 
-// prepareCutOver reports the gaps that clients have caused since the checks, and copies their scripts.
-func (j *job) prepareCutOver(ctx context.Context) error {
-	gaps := verify.Gaps{}
-	for _, p := range j.pairs() {
-		if _, err := missingCommands(ctx, p.Pair, gaps); err != nil {
-			return err
-		}
-	}
-	if err := j.reportGaps(CuttingOver, gaps); err != nil {
-		return err
-	}
-	j.copyScripts(ctx)
-	return nil
-}
-
 // restoreSettings ends a run. Its failures do not change who is in charge, so they are warnings.
 func (j *job) restoreSettings(ctx context.Context, succeeded bool) {
 	sourceErr := j.source.restoreSettings(ctx, true) // a source that has become a replica always needs its login
@@ -216,7 +200,7 @@ func (j *job) rewriteUnderSentinel(ctx context.Context) {
 			continue
 		}
 		for _, endpoint := range s.endpoints() {
-			conn := s.connect(endpoint)
+			conn := s.To(endpoint)
 			_, err := conn.Do(context.WithoutCancel(ctx), "CONFIG", "REWRITE")
 			conn.Close()
 			if err != nil && !remote.Refused(err) { // then the Sentinel cannot have saved anything either

@@ -8,21 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/deployment"
 )
 
 // Side is the source or the target: a server, or any member of a deployment.
 type Side struct {
-	client.Endpoint
+	deployment.Seed
 	PeerAddr string // this server's host:port as seen by the other one; "" for Addr
-
-	Sentinel, SentinelPassword string // see deployment.Seed
-}
-
-func (s Side) seed() deployment.Seed {
-	return deployment.Seed{Endpoint: s.Endpoint, Sentinel: s.Sentinel, SentinelPassword: s.SentinelPassword}
 }
 
 func (s Side) hostPort() (host, port string) {

@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/shared/deployment"
 )
 
 func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"] == b["run_id"] }
@@ -13,7 +12,7 @@ func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"]
 // sameShard reports whether two cluster nodes are a primary and its replica, or two replicas of one primary.
 func sameShard(a, b client.Info) bool {
 	sameHistory := a["master_replid"] == b["master_replid"]
-	return deployment.InCluster(a) && deployment.InCluster(b) && sameHistory && (a.IsReplica() || b.IsReplica())
+	return a.InCluster() && b.InCluster() && sameHistory && (a.IsReplica() || b.IsReplica())
 }
 
 func primaryOf(replica client.Info) string {

@@ -18,7 +18,7 @@ const loginNames = "masteruser, masterauth and tls-replication"
 
 // loginSettings returns the settings that a replica needs to connect to primary.
 func loginSettings(primary Side) []setting {
-	password := primary.Password
+	password := primary.CurrentPassword()
 	if primary.User != "" && password == "" {
 		password = "nopass" // a replica logs in only if it has a password, and such a user takes any
 	}

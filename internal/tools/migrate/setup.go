@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/scripts"
 	"sigrun/internal/tools/shared/settings"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // This file compares and copies what applications rely on beside the data: users, settings and cached scripts.
@@ -23,7 +24,7 @@ func (o *Options) copies(kind settings.Kind) bool {
 func (j *job) differences(ctx context.Context, source, target client.Endpoint) ([]settings.Difference, error) {
 	var servers [2]*settings.Server
 	for i, endpoint := range []client.Endpoint{source, target} {
-		conn := j.source.connect(endpoint)
+		conn := j.source.To(endpoint)
 		server, err := settings.Read(ctx, conn)
 		conn.Close()
 		if err != nil {
@@ -69,7 +70,7 @@ func (j *job) copySetUp(ctx context.Context) error {
 			return err
 		}
 		isUnwanted := func(d settings.Difference) bool { return !j.options.copies(d.Kind) }
-		conn := j.target.connect(endpoint)
+		conn := j.target.To(endpoint)
 		result, err := settings.Copy(ctx, conn, slices.DeleteFunc(differences, isUnwanted))
 		conn.Close()
 		if err != nil {
@@ -109,4 +110,19 @@ func (j *job) copyScripts(ctx context.Context) {
 	case copied > 0:
 		j.say(CuttingOver, "Copied all %d cached scripts.", copied)
 	}
+}
+
+// prepareCutOver reports the gaps that clients have caused since the checks, and copies their scripts.
+func (j *job) prepareCutOver(ctx context.Context) error {
+	gaps := verify.Gaps{}
+	for _, p := range j.pairs() {
+		if _, err := missingCommands(ctx, p.Pair, gaps); err != nil {
+			return err
+		}
+	}
+	if err := j.reportGaps(CuttingOver, gaps); err != nil {
+		return err
+	}
+	j.copyScripts(ctx)
+	return nil
 }

@@ -26,7 +26,7 @@ type side struct {
 
 	found     *deployment.Deployment // nil if the side is one node of a cluster
 	primaries []*server              // as in found
-	// changes has the settings that are to be restored, by deployment.Identity. It includes former primaries.
+	// changes has the settings that are to be restored, by client.Info.Identity. It includes former primaries.
 	changes map[string]*settingChanges
 }
 
@@ -44,12 +44,9 @@ func (s *side) find(ctx context.Context) error {
 	var found *deployment.Deployment
 	var err error
 	if s.found == nil {
-		found, err = deployment.Find(ctx, s.seed(), s.job.options.Timeout)
+		found, err = deployment.Find(ctx, s.Seed)
 	} else {
 		found, err = s.found.FindAgain(ctx)
-	}
-	if sentinel, ok := errors.AsType[*deployment.SentinelError](err); ok {
-		return fmt.Errorf("%w; name its primary, as in --%s-sentinel %s", err, s.role, sentinel.Primary)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.role, err)
@@ -58,7 +55,7 @@ func (s *side) find(ctx context.Context) error {
 	s.close()
 	s.found, s.primaries = found, nil
 	for _, p := range found.Primaries {
-		s.add(p.Endpoint, &p.Slots, p.Info)
+		s.add(p.Endpoint, p.Slots, p.Info)
 	}
 	return nil
 }
@@ -88,7 +85,7 @@ func (s *side) awaitPrimaries(ctx context.Context) error {
 
 // add adds a primary.
 func (s *side) add(endpoint client.Endpoint, slots *hashslot.SlotSet, info client.Info) {
-	conn := s.connect(endpoint)
+	conn := s.To(endpoint)
 	search := &definitions.Reader{Conn: conn}
 	if !s.job.options.accepts(definitions.Details) {
 		search.BeforeSnapshot = func() {
@@ -96,7 +93,7 @@ func (s *side) add(endpoint client.Endpoint, slots *hashslot.SlotSet, info clien
 		}
 	}
 
-	id := cmp.Or(deployment.Identity(info), conn.Addr)
+	id := cmp.Or(info.Identity(), conn.Addr)
 	if s.changes == nil {
 		s.changes = map[string]*settingChanges{}
 	}
@@ -105,10 +102,6 @@ func (s *side) add(endpoint client.Endpoint, slots *hashslot.SlotSet, info clien
 	}
 	s.changes[id].conn = conn // a group may have another leader now
 	s.primaries = append(s.primaries, &server{conn, &serverFacts{info: info}, slots, search, s.changes[id]})
-}
-
-func (s *side) connect(endpoint client.Endpoint) *remote.Conn {
-	return &remote.Conn{Endpoint: endpoint, Timeout: s.job.options.Timeout}
 }
 
 func (s *side) close() {

@@ -44,7 +44,7 @@ func (j *job) awaitStandbys(ctx context.Context, standbys []client.Endpoint) (an
 
 // awaitStandby waits until a replica has reached the offset in the INFO of its primary, or stops answering.
 func (j *job) awaitStandby(ctx context.Context, at client.Endpoint, primaries []client.Info) (answers bool, err error) {
-	standby := j.target.connect(at)
+	standby := j.target.To(at)
 	defer standby.Close()
 	patience := failoverTimeouts * j.options.Timeout
 	deadline := clock.Real.Mono().Add(patience)

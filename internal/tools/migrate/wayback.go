@@ -89,7 +89,7 @@ func (j *job) keepWayBack(ctx context.Context) string {
 	}
 	var undo string
 	for _, endpoint := range j.target.endpoints() {
-		conn := j.target.connect(endpoint)
+		conn := j.target.To(endpoint)
 		before, err := limitServer(ctx, conn, limit)
 		conn.Close()
 		if err != nil {

@@ -18,8 +18,8 @@ import (
 	"sigrun/internal/server"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/replstream"
-	"sigrun/internal/tools/shared/topology"
 )
 
 func (t tool) export(f *folder.Folder, args []string) (complete bool, err error) {
@@ -58,11 +58,11 @@ func (t tool) export(f *folder.Folder, args []string) (complete bool, err error)
 func (t tool) sayCoverage(record *shards.Record, complete bool) {
 	if others := record.Step.Slots.Without(&record.Slots); !others.Empty() {
 		t.say("The file may also have stale or incomplete keys from the shard's last move, in %s.",
-			topology.DescribeSlots(others))
+			deployment.DescribeSlots(others))
 	}
 	scope, until := "all databases", "up to this member's last write"
 	if record.Map != nil && record.Slots.Len() < hashslot.Slots {
-		scope = "all databases of only one shard, with " + topology.DescribeSlots(&record.Slots)
+		scope = "all databases of only one shard, with " + deployment.DescribeSlots(&record.Slots)
 	}
 	if !complete {
 		until = "but without this member's last writes"

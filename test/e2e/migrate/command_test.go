@@ -61,7 +61,7 @@ func TestMistakesShowNoPassword(t *testing.T) {
 	} {
 		contains(t, runMigrate(t, 2, "", strings.Fields(args)...), "--help")
 	}
-	noAuth := peer(t, "rename-command AUTH LOGIN")
+	noAuth := peer(t, "rename-command AUTH LOGIN", "rename-command HELLO HI")
 	contains(t, runMigrate(t, 2, "", ":s3cret@"+noAuth.Addr, noAuth.Addr), "unknown command")
 }
 

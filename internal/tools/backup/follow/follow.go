@@ -15,7 +15,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/replstream"
 	"sigrun/internal/tools/shared/report"
@@ -37,12 +37,12 @@ const (
 // Owner tells an archiver where its shard is, and learns what the archiver has seen. No method may block.
 type Owner interface {
 	// Seeds returns the addresses that may lead to the shard, the most likely first. Each has Alone set.
-	Seeds() []shards.Seed
+	Seeds() []deployment.Seed
 	// Identify returns an error unless the server that has answered at a seed is the shard.
-	Identify(seed shards.Seed, server *shards.Shard) error
+	Identify(seed deployment.Seed, server *deployment.Primary) error
 	// Connected reports a new connection, whose stream begins at start. from is the position that the server has
 	// continued, which may be of an earlier history. It is zero if a new stream has begun instead.
-	Connected(seed shards.Seed, from, start replstream.Position)
+	Connected(seed deployment.Seed, from, start replstream.Position)
 	// Unreachable reports that all seeds have failed. The archiver tries again.
 	Unreachable(err error)
 	// Recorded reports a record in the stream, which may add or remove shards. The bytes are valid during the call.
@@ -139,7 +139,7 @@ func (a *Archiver) connectToAny(ctx context.Context) (*remote.Feed, error) {
 	var failures error
 	tried := map[string]bool{}
 	for {
-		seeds := slices.DeleteFunc(a.Owner.Seeds(), func(seed shards.Seed) bool { return tried[seed.Addr] })
+		seeds := slices.DeleteFunc(a.Owner.Seeds(), func(seed deployment.Seed) bool { return tried[seed.Addr] })
 		if len(seeds) == 0 {
 			return nil, failures
 		}
@@ -152,21 +152,23 @@ func (a *Archiver) connectToAny(ctx context.Context) (*remote.Feed, error) {
 	}
 }
 
-func (a *Archiver) connect(ctx context.Context, seed shards.Seed) (*remote.Feed, error) {
+func (a *Archiver) connect(ctx context.Context, seed deployment.Seed) (*remote.Feed, error) {
 	seed.Timeout = min(seed.Timeout, silenceLimit)
-	set, err := seed.Find(ctx)
+	server, err := seed.FindAlone(ctx)
 	if err != nil {
 		return nil, err
 	}
-	feed, err := a.openFeed(ctx, seed, set[0])
+	feed, err := a.openFeed(ctx, seed, server)
 	if err != nil {
-		set.Close()
+		server.Close()
 	}
 	return feed, err
 }
 
 // openFeed turns the connection to a server into a feed, if that server has the shard's stream.
-func (a *Archiver) openFeed(ctx context.Context, seed shards.Seed, server *shards.Shard) (*remote.Feed, error) {
+func (a *Archiver) openFeed(
+	ctx context.Context, seed deployment.Seed, server *deployment.Primary,
+) (*remote.Feed, error) {
 	from := a.cutter.start
 	if err := checkKind(server); err != nil {
 		return nil, err
@@ -203,12 +205,12 @@ func (a *Archiver) openFeed(ctx context.Context, seed shards.Seed, server *shard
 	return feed, nil
 }
 
-func checkKind(s *shards.Shard) error {
+func checkKind(s *deployment.Primary) error {
 	switch {
-	case s.Slots != nil:
+	case s.Info.InCluster() && !s.Info.InGroup():
 		return errors.New("--follow works only with a cluster whose shards are quorum groups; take backups with " +
 			"--every instead")
-	case !s.IsSigrun():
+	case !s.Info.IsSigrun():
 		return fmt.Errorf("--follow needs Sigrun, and %s is another server; take backups with --every instead",
 			s.Conn.Addr)
 	}

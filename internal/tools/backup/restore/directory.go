@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -65,7 +65,7 @@ func (d Directory) Restore(ctx context.Context, from Source) error {
 		}
 		total += keys
 		if len(nodes) > 1 {
-			d.Out.Say("%s has %s in %s.", n.Path, report.Keys(keys), shards.DescribeSlots(n.slots))
+			d.Out.Say("%s has %s in %s.", n.Path, report.Keys(keys), deployment.DescribeSlots(n.slots))
 		}
 	}
 	switch {

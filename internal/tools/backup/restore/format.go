@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -68,7 +69,7 @@ func (n node) merge(ctx context.Context, into *scratch, b *archive.Backup, i int
 	if err != nil {
 		return err
 	}
-	t := newTarget(&shards.Shard{Conn: into.Conn, Info: info})
+	t := newTarget(&deployment.Primary{Conn: into.Conn, Info: info, Slots: hashslot.All()})
 	if err := t.copyDefinitions(ctx, source, false); err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
@@ -64,7 +64,7 @@ func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
 func (t *target) compresses(ctx context.Context) bool {
 	defer t.Conn.Close() // the server might close an idle connection
 	setting, _ := t.Conn.Do(ctx, "CONFIG", "GET", "value-compression")
-	return t.IsSigrun() && setting.At(1).Text != "no"
+	return t.Info.IsSigrun() && setting.At(1).Text != "no"
 }
 
 // dryRun copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
@@ -86,7 +86,7 @@ func (r *run) dryRun(ctx context.Context, t *target, maxMemory int64) error {
 		return err
 	}
 
-	standIn := newTarget(&shards.Shard{Conn: s.Conn, Info: t.Info, Slots: t.Slots})
+	standIn := newTarget(&deployment.Primary{Conn: s.Conn, Info: t.Info, Slots: t.Slots})
 	meter := r.Out.Meter("Trying compression", report.Keys, 0)
 	for i, shard := range r.source.Shards {
 		if !t.takesKeysOf(shard) {

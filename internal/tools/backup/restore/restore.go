@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -38,7 +38,7 @@ func (s Source) shardsWith(slots *hashslot.SlotSet) (indexes []int) {
 
 // Coverage describes the databases, the slots and the time, for the last line of a tool.
 func (s Source) Coverage() string {
-	return fmt.Sprintf("all databases and %s, as of %s", shards.DescribeSlots(s.wanted()), s.AsOf)
+	return fmt.Sprintf("all databases and %s, as of %s", deployment.DescribeSlots(s.wanted()), s.AsOf)
 }
 
 // check reads the files that have wanted slots.

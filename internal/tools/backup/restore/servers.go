@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -15,7 +15,7 @@ import (
 //
 // With Match or with selected slots, it writes only those keys, and the target may have others.
 type Servers struct {
-	Target shards.Seed
+	Target deployment.Seed
 	Match  []string // glob patterns; a key has to match one, unless there are none
 	// Replace deletes all data of the target first. If only some keys are selected, it overwrites those instead.
 	Replace bool
@@ -27,22 +27,20 @@ type Servers struct {
 
 // Restore copies the data to the target. Its error says if the target has been changed.
 func (o Servers) Restore(ctx context.Context, from Source) error {
-	set, err := o.Target.Find(ctx)
+	set, err := deployment.Find(ctx, o.Target)
 	if err != nil {
 		return err
 	}
 	defer set.Close()
 	r := &run{Servers: o, source: from, hasMatched: map[string]bool{}}
-	for _, s := range set {
+	for _, s := range set.Primaries {
 		if s.Info.Int("shard_slots_to_move") > 0 {
 			return fmt.Errorf("the cluster of %s is moving slots; wait until QUORUM SHARD LIST shows none to move",
 				o.Target.Addr)
 		}
-		if s.Slots == nil || !s.Slots.Empty() {
-			t := newTarget(s)
-			t.keepsExisting = r.selectsKeys() && !r.Replace
-			r.targets = append(r.targets, t)
-		}
+		t := newTarget(s)
+		t.keepsExisting = r.selectsKeys() && !r.Replace
+		r.targets = append(r.targets, t)
 	}
 	if err := r.admit(ctx); err != nil {
 		return err
@@ -195,7 +193,7 @@ func (r *run) prepare(ctx context.Context) error {
 // announce publishes a message on archive.RestoreChannel, if the restore is of the whole data.
 func (r *run) announce(ctx context.Context, message string) {
 	for _, t := range r.targets {
-		if t.IsSigrun() && !r.selectsKeys() {
+		if t.Info.IsSigrun() && !r.selectsKeys() {
 			_, _ = t.Conn.Do(ctx, "PUBLISH", archive.RestoreChannel, message) // the user may lack permission
 		}
 	}

@@ -8,16 +8,16 @@ import (
 	"slices"
 
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
 
 // target is one primary that takes data.
 type target struct {
-	*shards.Shard
+	*deployment.Primary
 	search *definitions.Reader
 	// gaps says by name what could not be copied. That fails a restore only at its end, so that the rest arrives.
 	gaps map[string]string
@@ -25,10 +25,10 @@ type target struct {
 	keepsExisting bool
 }
 
-func newTarget(s *shards.Shard) *target {
+func newTarget(s *deployment.Primary) *target {
 	allowSnapshot := func() {} // Redis shows its aliases and dictionaries only in a snapshot
 	search := &definitions.Reader{Conn: s.Conn, BeforeSnapshot: allowSnapshot}
-	return &target{Shard: s, search: search, gaps: map[string]string{}}
+	return &target{Primary: s, search: search, gaps: map[string]string{}}
 }
 
 func (t *target) checkWritable(ctx context.Context, databases int) error {
@@ -105,7 +105,7 @@ func (t *target) copySearch(ctx context.Context, source *scratch, dropOthers boo
 }
 
 func (t *target) takesKeysOf(shard archive.Shard) bool {
-	return t.Slots == nil || t.Slots.Overlaps(shard.SlotSet())
+	return t.Slots.Overlaps(shard.SlotSet())
 }
 
 // copyKeys copies the keys in the target's slots, and tells count the size of each batch.

@@ -10,12 +10,11 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/gateway"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // backup saves a snapshot of each primary, and the layout as nodes.json.
@@ -34,9 +33,7 @@ func backup(c *cluster, args []string) error {
 		return failf("[ERR] %s is not a valid directory", dir)
 	}
 	ctx := context.Background()
-	g := gateway.New(c.endpoint(c.nodes[0]), clock.Real)
-	defer g.Close()
-	layout, incomplete := topology.ReadLayout(ctx, g, "")
+	layout, incomplete := deployment.Find(ctx, gateway.SeedAt(c.endpoint(c.nodes[0])))
 	if err := saveAll(c, layout, strings.TrimSuffix(dir, "/")+"/", problems); err != nil {
 		c.session.Report(err)
 		return failf("[ERR] Failed to back cluster!")
@@ -46,7 +43,8 @@ func backup(c *cluster, args []string) error {
 			"please be aware of it if you're going to restore this backup.")
 	}
 	if incomplete == nil {
-		incomplete = cmp.Or(layout.Recheck(ctx), requireSaved(c, layout))
+		_, incomplete = layout.Recheck(ctx)
+		incomplete = cmp.Or(incomplete, requireSaved(c, layout))
 	}
 	if incomplete != nil {
 		return fmt.Errorf("[ERR] The backup in %s may lack keys: %w", dir, incomplete)
@@ -57,9 +55,9 @@ func backup(c *cluster, args []string) error {
 }
 
 // requireSaved returns an error unless the nodes that were saved, which were listed earlier, are those of the layout.
-func requireSaved(c *cluster, layout *topology.Layout) error {
-	for _, owner := range layout.Owners {
-		if !slices.ContainsFunc(c.primaries(), func(n *node) bool { return *n.Slots == owner.Slots }) {
+func requireSaved(c *cluster, layout *deployment.Deployment) error {
+	for _, owner := range layout.Primaries {
+		if !slices.ContainsFunc(c.primaries(), func(n *node) bool { return *n.Slots == *owner.Slots }) {
 			return fmt.Errorf("no file matches the slots of %s; try again", owner.Addr)
 		}
 	}
@@ -68,10 +66,10 @@ func requireSaved(c *cluster, layout *topology.Layout) error {
 
 // snapshotEndpoint prefers a primary's address in the layout, which may be nil. The address on the command line may be
 // a load balancer, whose next connection leads to another node.
-func snapshotEndpoint(c *cluster, layout *topology.Layout, n *node) client.Endpoint {
+func snapshotEndpoint(c *cluster, layout *deployment.Deployment, n *node) client.Endpoint {
 	if layout != nil {
-		for _, owner := range layout.Owners {
-			if owner.Slots == *n.Slots {
+		for _, owner := range layout.Primaries {
+			if *owner.Slots == *n.Slots {
 				return owner.Endpoint
 			}
 		}
@@ -79,7 +77,7 @@ func snapshotEndpoint(c *cluster, layout *topology.Layout, n *node) client.Endpo
 	return c.endpoint(n)
 }
 
-func saveAll(c *cluster, layout *topology.Layout, prefix string, problems int) error {
+func saveAll(c *cluster, layout *deployment.Deployment, prefix string, problems int) error {
 	for _, n := range c.primaries() {
 		c.say(step, ">>> Node %s -> Saving RDB...", n)
 		s := &session.Session{Endpoint: snapshotEndpoint(c, layout, n), Out: c.session.Out, ErrOut: c.session.ErrOut}

@@ -7,7 +7,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/shared/topology"
+	"sigrun/internal/tools/shared/deployment"
 )
 
 // info prints the counts, and fails if they lack the keys of a primary that is down.
@@ -16,7 +16,7 @@ func info(c *cluster) error {
 		return err
 	}
 	if missed := filter(c.down, func(n *node) bool { return !n.Slots.Empty() }); len(missed) > 0 {
-		return fmt.Errorf("[ERR] The counts lack %s. Down: %s.", topology.DescribeSlots(c.uncovered()), list(missed))
+		return fmt.Errorf("[ERR] The counts lack %s. Down: %s.", deployment.DescribeSlots(c.uncovered()), list(missed))
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/shared/format"
-	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // keyType says how to measure the keys of a type, and sums them up.
@@ -127,7 +127,7 @@ func (v *sizeScan) measureKeys(keys []string) error {
 		return slices.Concat(strings.Fields(types[i].command), []string{measurable[i]}, v.options)
 	})
 	for i, size := range sizes {
-		if size.Err != nil && !gateway.IsReply(size.Err, "WRONGTYPE") {
+		if size.Err != nil && !remote.HasCode(size.Err, "WRONGTYPE") {
 			return fmt.Errorf("%s returned an error: %w", types[i].command, size.Err)
 		}
 		if size.Kind != resp.Int {

@@ -5,19 +5,18 @@ import (
 	"errors"
 	"fmt"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/gateway"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // scope is the servers whose keys a mode reads: with -c all primaries of a cluster, and otherwise the session's server.
 type scope struct {
 	s           *session.Session
-	layout      *topology.Layout // nil for the session's server alone
-	interrupted bool             // the user pressed Ctrl-C
+	layout      *deployment.Deployment // nil for the session's server alone
+	interrupted bool                   // the user pressed Ctrl-C
 }
 
 // inScope runs a mode, and then says on standard error what the mode has covered. A script that scans a standalone
@@ -41,9 +40,7 @@ func inScope(s *session.Session, run func(*scope) error) error {
 
 func inCluster(s *session.Session, run func(*scope) error) error {
 	ctx := context.Background()
-	g := gateway.New(s.Endpoint, clock.Real)
-	defer g.Close()
-	layout, err := topology.ReadLayout(ctx, g, "")
+	layout, err := deployment.Find(ctx, gateway.SeedAt(s.Endpoint))
 	if err != nil {
 		return fmt.Errorf("Error: %w", err)
 	}
@@ -54,7 +51,7 @@ func inCluster(s *session.Session, run func(*scope) error) error {
 	if sc.interrupted {
 		return errors.New("Error: stopped by Ctrl-C")
 	}
-	if err := layout.Recheck(ctx); err != nil {
+	if _, err := layout.Recheck(ctx); err != nil {
 		return fmt.Errorf("Error: %w", err)
 	}
 	s.Logf("%s", layout.Summary(s.Endpoint.DB))
@@ -66,8 +63,7 @@ func (sc *scope) eachServer(visit func() error) error {
 	if sc.layout == nil {
 		return visit()
 	}
-	for _, owner := range sc.layout.Owners {
-		owner.DB = sc.s.Endpoint.DB
+	for _, owner := range sc.layout.Primaries {
 		sc.s.Endpoint = owner.Endpoint
 		if err := sc.s.Connect(context.Background()); err != nil {
 			return err
@@ -105,11 +101,11 @@ func isClusterNode(s *session.Session) bool {
 // shardOf returns the slots of the server's shard, or nil if the server does not tell.
 func shardOf(s *session.Session) *hashslot.SlotSet {
 	do := func(_ context.Context, command ...string) (client.Reply, error) { return s.Conn.Do(command...) }
-	table, err := topology.ClusterNodes(context.Background(), s.Endpoint.Addr, do)
+	table, err := deployment.ClusterNodes(context.Background(), s.Endpoint.Addr, do)
 	if err != nil {
 		return nil
 	}
-	return topology.SlotsOfShard(table)
+	return deployment.SlotsOfShard(table)
 }
 
 // warnOfOtherShards prints nothing if the shard has all slots.
@@ -118,6 +114,6 @@ func warnOfOtherShards(s *session.Session, slots *hashslot.SlotSet, advice strin
 	case slots == nil:
 		s.Logf("Covered only %s, which is one node of a cluster. %s", s.Endpoint, advice)
 	case slots.Len() < hashslot.Slots:
-		s.Logf("Covered only %s, which has %s. %s", s.Endpoint, topology.DescribeSlots(slots), advice)
+		s.Logf("Covered only %s, which has %s. %s", s.Endpoint, deployment.DescribeSlots(slots), advice)
 	}
 }

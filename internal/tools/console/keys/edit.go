@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Edit changes a key if it still is as the user saw it.
@@ -42,9 +43,9 @@ func (e *Edit) Apply(ctx context.Context, g *gateway.Gateway) ([]client.Reply, e
 	target := e.Target
 	for range attempts {
 		var result client.Reply
-		err := g.With(ctx, target, func(c *gateway.Conn) (err error) {
-			if err = e.watch(c); err == nil {
-				result, err = e.commit(c)
+		err := g.With(ctx, target, func(ctx context.Context, c *remote.Conn) (err error) {
+			if err = e.watch(ctx, c); err == nil {
+				result, err = e.commit(ctx, c)
 			}
 			return err
 		})
@@ -64,12 +65,12 @@ func (e *Edit) Apply(ctx context.Context, g *gateway.Gateway) ([]client.Reply, e
 }
 
 // watch watches the key, and checks that it is as expected.
-func (e *Edit) watch(c *gateway.Conn) error {
+func (e *Edit) watch(ctx context.Context, c *remote.Conn) error {
 	commands := [][]string{{"WATCH", string(e.Key)}, {"TYPE", string(e.Key)}}
 	for _, x := range e.Expect {
 		commands = append(commands, x.Command)
 	}
-	replies, err := c.Pipeline(commands...)
+	replies, err := c.Pipeline(ctx, commands...)
 	if err != nil {
 		return err
 	}
@@ -107,12 +108,12 @@ func (x Expectation) check(r client.Reply) error {
 }
 
 // commit returns the reply to EXEC, which is null if the key has changed since watch.
-func (e *Edit) commit(c *gateway.Conn) (client.Reply, error) {
+func (e *Edit) commit(ctx context.Context, c *remote.Conn) (client.Reply, error) {
 	// MULTI goes alone. If it is refused, the commands must not run without it.
-	if r, err := c.Do("MULTI"); err != nil {
+	if r, err := c.Do(ctx, "MULTI"); err != nil {
 		return r, err
 	}
-	replies, err := c.Pipeline(append(gateway.Lines(e.Commands), []string{"EXEC"})...)
+	replies, err := c.Pipeline(ctx, append(gateway.Lines(e.Commands), []string{"EXEC"})...)
 	if err != nil {
 		return client.Reply{}, err
 	}

@@ -3,6 +3,7 @@ package keys
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"sigrun/internal/telemetry/prefixes"
 	"sigrun/internal/tools/shared/bulk"
 	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/topology"
 )
 
@@ -24,7 +26,7 @@ type Folder struct {
 	Memory   int64         `json:"memory"`
 	Cold     int64         `json:"cold"`
 	NoTTL    int64         `json:"noTTL"`
-	Largest  []Key         `json:"largest,omitempty"`
+	Largest  []bulk.Key    `json:"largest,omitempty"`
 	Children []*Folder     `json:"children,omitempty"`
 }
 
@@ -129,7 +131,10 @@ func (c *count) worthKeeping() bool {
 func (c *count) begin(ctx context.Context, g *gateway.Gateway, fresh bool) {
 	primaries, err := topology.Primaries(ctx, g, c.Node)
 	if len(primaries) > 1 {
-		err = topology.CheckSettled(ctx, g, c.Node)
+		reply, _ := g.Do(ctx, gateway.Target{Node: c.Node}, "INFO", "shards") // the user may lack the right
+		if trouble := client.ParseInfo(reply.Text).ShardTrouble(); trouble != "" {
+			err = errors.New(trouble)
+		}
 	}
 	c.parts, c.missing = nil, err
 	for _, addr := range primaries {
@@ -150,11 +155,11 @@ func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 		if err == nil {
 			p.Result, p.fresh = parsePrefixes(r), false
 		}
-		if gateway.IsReply(err, "TRYAGAIN") { // the counts for earlier filters end within seconds
+		if remote.HasCode(err, "TRYAGAIN") { // the counts for earlier filters end within seconds
 			clock.Sleep(timeSlice)
 			return nil
 		}
-		if !gateway.Unavailable(err) {
+		if !remote.Unavailable(err) {
 			return err
 		}
 		p.tree = prefixes.NewTree(string(p.Separator))
@@ -164,21 +169,21 @@ func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 
 // countByScan advances the count with SCAN for a short time, on a server without PREFIXES.
 func (p *part) countByScan(ctx context.Context, g *gateway.Gateway) error {
-	for until := clock.Real.Mono().Add(timeSlice); !p.done() && clock.Real.Mono() < until; {
+	for until := clock.Real.Mono().Add(timeSlice); !p.cursor.IsDone() && clock.Real.Mono() < until; {
 		found, err := p.next(ctx, g)
 		if err != nil {
 			return err
 		}
 		for _, k := range found {
-			p.tree.Add([]byte(k.Name), k.Memory, 0, k.expires)
+			p.tree.Add([]byte(k.Name), k.Memory, 0, k.Expires)
 		}
 	}
-	if p.done() {
+	if p.cursor.IsDone() {
 		if next := p.tree.ForRecount(); next != nil {
 			p.tree, p.scanner = next, scanner{Filter: p.Filter}
 		}
 	}
-	p.Result = prefixes.Result{Rows: p.tree.Rows(), Progress: 1, Complete: p.done()}
+	p.Result = prefixes.Result{Rows: p.tree.Rows(), Progress: 1, Complete: p.cursor.IsDone()}
 	if !p.Complete {
 		p.Progress = min(float64(p.looked)/float64(max(p.size, 1)), 0.99)
 	}
@@ -276,8 +281,8 @@ func (f *Folder) add(row prefixes.Row, progress float64) {
 	f.Cold += estimate(row.Cold)
 	f.NoTTL += estimate(row.NoTTL)
 	for _, k := range row.Largest {
-		f.Largest = append(f.Largest, Key{Name: gateway.Bytes(k.Name), Memory: k.Memory})
+		f.Largest = append(f.Largest, bulk.Key{Name: gateway.Bytes(k.Name), Memory: k.Memory})
 	}
-	slices.SortStableFunc(f.Largest, func(a, b Key) int { return cmp.Compare(b.Memory, a.Memory) })
+	slices.SortStableFunc(f.Largest, func(a, b bulk.Key) int { return cmp.Compare(b.Memory, a.Memory) })
 	f.Largest = f.Largest[:min(len(f.Largest), prefixes.MaxLargest)]
 }

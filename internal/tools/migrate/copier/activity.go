@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // activity records what all workers have done on one primary of the target since Start. It is safe for concurrent use.
@@ -21,7 +21,7 @@ type activity struct {
 }
 
 // renewActivities begins an activity for each primary of the target.
-func (c *Copier) renewActivities(targets []topology.Owner) {
+func (c *Copier) renewActivities(targets []*deployment.Primary) {
 	var activities []*activity
 	for _, primary := range targets {
 		a := &activity{runID: primary.Info["run_id"], sent: map[string]int64{}}

@@ -36,7 +36,6 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/deployment"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // ErrStartOver is in the error for an effect that the copier cannot follow. Start recovers from it.
@@ -54,7 +53,7 @@ type Options struct {
 type Copier struct {
 	options    Options
 	workers    []*worker
-	targets    []topology.Owner
+	targets    []*deployment.Primary
 	activities []*activity // one for each of targets
 
 	ctx     context.Context // ends with the first failure
@@ -70,7 +69,7 @@ func New(o Options) *Copier { return &Copier{options: o} }
 
 // Start begins to copy, or continues after Stop with the primaries as they are now. The work ends with ctx.
 func (c *Copier) Start(ctx context.Context, source, target *deployment.Deployment) {
-	sameSlots := func(w *worker, primary topology.Owner) bool { return w.source.Slots == primary.Slots }
+	sameSlots := func(w *worker, primary *deployment.Primary) bool { return *w.source.Slots == *primary.Slots }
 	if !slices.EqualFunc(c.workers, source.Primaries, sameSlots) {
 		hasWritten := len(c.workers) > 0
 		c.workers = nil
@@ -102,10 +101,10 @@ func (c *Copier) Distrust(slots *hashslot.SlotSet) {
 }
 
 // keptWrites reports whether the targets of a source still have all writes that they have acknowledged.
-func keptWrites(before, now []topology.Owner, source topology.Owner) bool {
-	return slices.EqualFunc(before, now, func(was, is topology.Owner) bool {
-		isReplaced := deployment.Identity(was.Info) != deployment.Identity(is.Info)
-		return was.Slots == is.Slots && !(isReplaced && is.Slots.Overlaps(&source.Slots))
+func keptWrites(before, now []*deployment.Primary, source *deployment.Primary) bool {
+	return slices.EqualFunc(before, now, func(was, is *deployment.Primary) bool {
+		isReplaced := was.Info.Identity() != is.Info.Identity()
+		return *was.Slots == *is.Slots && !(isReplaced && is.Slots.Overlaps(source.Slots))
 	})
 }
 

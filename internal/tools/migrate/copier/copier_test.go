@@ -54,7 +54,7 @@ func (r *rig) start() {
 	r.t.Helper()
 	r.Stop()
 	find := func(p *harness.Proxy) *deployment.Deployment {
-		d, err := deployment.Find(r.t.Context(), deployment.Seed{Endpoint: client.Endpoint{Addr: p.Addr}}, time.Minute)
+		d, err := deployment.Find(r.t.Context(), deployment.Seed{Addr: p.Addr, Timeout: time.Minute})
 		testkit.NoError(r.t, err)
 		return d
 	}

@@ -8,7 +8,6 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/dataset"
-	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/verify"
 )
@@ -109,7 +108,7 @@ func (w *worker) dumpAtOffsets(
 	ctx context.Context, dumper dataset.Dumper, db int, keys []string,
 ) (values []dataset.Value, err error) {
 	groups := [][]string{keys}
-	if deployment.InCluster(w.source.Info) {
+	if w.source.Info.InCluster() {
 		groups = verify.GroupBySlot(keys)
 	}
 	var commands []remote.Command

@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // A pipeline of values ends at either limit. It is long, because a quorum group syncs its disks for each.
@@ -35,16 +34,16 @@ type target struct {
 	hasDB       map[int]bool // the databases that the target is known to have
 }
 
-func newTarget(w *worker, primary topology.Owner, activity *activity) *target {
-	conn := &remote.Conn{Endpoint: primary.Endpoint, Timeout: w.options.Timeout}
+func newTarget(w *worker, primary *deployment.Primary, activity *activity) *target {
+	conn := primary.Clone()
 	conn.Name = connectionName(w.options.Selection)
 	return &target{
 		Conn:      conn,
 		worker:    w,
 		activity:  activity,
-		slots:     primary.Slots.Intersect(&w.source.Slots),
+		slots:     primary.Slots.Intersect(w.source.Slots),
 		version:   dataset.DumpVersion(primary.Info),
-		isCluster: deployment.InCluster(primary.Info),
+		isCluster: primary.Info.InCluster(),
 		rules:     dataset.Rules{Pair: dataset.Pair{Source: w.conn, Target: conn, Selection: w.options.Selection}},
 		hasDB:     map[int]bool{},
 	}

@@ -7,9 +7,9 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/replstream"
-	"sigrun/internal/tools/shared/topology"
 )
 
 const (
@@ -35,7 +35,7 @@ type worker struct {
 	ahead    map[dbKey]int64
 	aheadEnd int64 // the highest offset in ahead
 
-	source   topology.Owner
+	source   *deployment.Primary
 	conn     *remote.Conn // to the source
 	targets  []*target
 	feed     feed
@@ -55,13 +55,13 @@ type request struct {
 }
 
 // connect gives the worker its servers. The connections open on their first use.
-func (w *worker) connect(source topology.Owner, targets []topology.Owner) {
+func (w *worker) connect(source *deployment.Primary, targets []*deployment.Primary) {
 	w.source = source
-	w.conn = &remote.Conn{Endpoint: source.Endpoint, Timeout: w.options.Timeout}
+	w.conn = source.Clone()
 	w.requests = make(chan request)
 	w.targets = nil
 	for i, primary := range targets {
-		if primary.Slots.Overlaps(&source.Slots) {
+		if primary.Slots.Overlaps(source.Slots) {
 			w.targets = append(w.targets, newTarget(w, primary, w.activities[i]))
 		}
 	}

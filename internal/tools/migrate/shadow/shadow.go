@@ -22,8 +22,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/topology"
 )
 
 // Cost tells the user what a run costs the old servers. docs/internals/decisions.md has the measurements.
@@ -116,7 +116,7 @@ func (o *Options) complete() error {
 		served = served.Union(node.Slots)
 	}
 	if served.Len() < hashslot.Slots {
-		return fmt.Errorf("the new servers have only %s", topology.DescribeSlots(served))
+		return fmt.Errorf("the new servers have only %s", deployment.DescribeSlots(served))
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (r *run) describe(ctx context.Context, nodes []Node) (side Side, err error)
 		}
 		info := client.ParseInfo(sections[0].Text + sections[1].Text)
 		side.Addresses = append(side.Addresses, node.Addr)
-		side.Version = topology.Version(info)
+		side.Version = info.Product()
 		side.Keys += info.Keys()
 		side.Memory += info.Int("used_memory")
 		side.ColdBytes += info.ColdBytes()

@@ -14,8 +14,9 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/gateway"
-	"sigrun/internal/tools/shared/topology"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Job is one operation on the selected keys. Call only one of its operations, once.
@@ -23,7 +24,7 @@ import (
 // When its context ends, an operation waits for the writes that it has sent, and returns the context's error. So
 // Report is exact after a stop. After a lost connection, it omits the last batch, which the server may have applied.
 type Job struct {
-	Gateway *gateway.Gateway
+	Server client.Endpoint // any node of the deployment
 	Selection
 	// MaxValue limits the size of an exported or imported value, roughly, in bytes. 0 means no limit.
 	MaxValue int
@@ -31,7 +32,7 @@ type Job struct {
 	Progress func()
 
 	Report Report
-	Layout *topology.Layout // the servers that the operation has found; nil for Check
+	Layout *deployment.Deployment // the servers that the operation has found; nil for Check
 }
 
 // Report says how far a job has come.
@@ -111,9 +112,9 @@ func (j *Job) endBatch(ctx context.Context) error {
 
 // Count counts the keys. SCAN may return a key twice while the database shrinks, so the count can be slightly high.
 func (j *Job) Count(ctx context.Context) error {
-	return j.scan(ctx, func(_ *shard, batch []key) error {
+	return j.scan(ctx, func(_ *remote.Conn, batch []Key) error {
 		for _, k := range batch {
-			j.Report.Done.add(k.name)
+			j.Report.Done.add(string(k.Name))
 		}
 		return nil
 	})
@@ -134,29 +135,29 @@ func (j *Job) Expire(ctx context.Context, seconds int64) error {
 }
 
 func (j *Job) change(ctx context.Context, command string, args ...string) error {
-	err := j.scan(ctx, func(s *shard, batch []key) error {
+	err := j.scan(ctx, func(c *remote.Conn, batch []Key) error {
 		var commands [][]string
 		for _, k := range batch {
-			commands = append(commands, append([]string{command, k.name}, args...))
+			commands = append(commands, append([]string{command, string(k.Name)}, args...))
 		}
-		return j.write(ctx, s, commands)
+		return j.write(ctx, c, commands)
 	})
 	return cmp.Or(err, j.Report.failure())
 }
 
 // write sends commands whose first argument is a key, and counts every reply, even those after an error.
-func (j *Job) write(ctx context.Context, s *shard, commands [][]string) error {
+func (j *Job) write(ctx context.Context, c *remote.Conn, commands [][]string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	replies, err := s.run(context.WithoutCancel(ctx), commands...)
+	replies, err := c.Pipeline(context.WithoutCancel(ctx), commands...)
 	if err != nil {
-		return fmt.Errorf("%w (up to %d more keys may have changed)", err, len(commands))
+		return fmt.Errorf("%w (up to %d more keys may have changed)", explain(c, err), len(commands))
 	}
 	for i, reply := range replies {
 		err = cmp.Or(err, j.Report.addReply(commands[i][1], reply))
 	}
-	return s.wrap(err)
+	return explain(c, err)
 }
 
 // addReply counts the reply to a write. It returns an error reply that concerns more than this key.
@@ -165,11 +166,11 @@ func (r *Report) addReply(name string, reply client.Reply) error {
 	case reply.Err == nil && reply.Text == "0": // the key has disappeared since the scan
 	case reply.Err == nil:
 		r.Done.add(name)
-	case gateway.DeniesKey(reply.Err):
+	case remote.DeniesKey(reply.Err):
 		r.skip(Denied, name)
-	case gateway.IsReply(reply.Err, "BUSYKEY"):
+	case remote.HasCode(reply.Err, "BUSYKEY"):
 		r.skip(Exists, name)
-	case gateway.IsReply(reply.Err, "ERR DUMP payload", "ERR Bad data format", "ERR Unsupported"):
+	case remote.HasCode(reply.Err, "ERR DUMP payload", "ERR Bad data format", "ERR Unsupported"):
 		r.skip(Rejected, name)
 	default:
 		return reply.Err

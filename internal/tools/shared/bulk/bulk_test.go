@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/shared/gateway"
@@ -18,9 +17,7 @@ import (
 var everything = Selection{All: true}
 
 func jobAs(t *testing.T, e client.Endpoint, s Selection) *Job {
-	g := gateway.New(e, clock.Real)
-	t.Cleanup(g.Close)
-	return &Job{Gateway: g, Selection: s}
+	return &Job{Server: e, Selection: s}
 }
 
 func jobOn(t *testing.T, n *harness.Node, s Selection) *Job {
@@ -183,7 +180,7 @@ func TestCluster(t *testing.T) {
 	secondID := second.Run("CLUSTER MYID").Text
 
 	first.Run("CLUSTER SETSLOT 0 MIGRATING %s", secondID)
-	wantError(t, jobOn(t, second, everything).Count(t.Context()), "is migrating")
+	wantError(t, jobOn(t, second, everything).Count(t.Context()), "is moving slot")
 	first.Run("CLUSTER SETSLOT 0 STABLE")
 
 	job := jobOn(t, second, everything)

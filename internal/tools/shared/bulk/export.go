@@ -11,6 +11,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Export writes the keys to file. Unless it returns nil, the file lacks its last line and cannot be imported.
@@ -20,10 +21,10 @@ func (j *Job) Export(ctx context.Context, file io.Writer) error {
 	if err := lines.Encode(record{Version: formatVersion}); err != nil {
 		return err
 	}
-	err := j.scan(ctx, func(s *shard, batch []key) error {
+	err := j.scan(ctx, func(c *remote.Conn, batch []Key) error {
 		for len(batch) > 0 {
 			n := keysThatFit(batch)
-			if err := j.exportKeys(ctx, s, batch[:n], lines); err != nil {
+			if err := j.exportKeys(ctx, c, batch[:n], lines); err != nil {
 				return err
 			}
 			batch = batch[n:]
@@ -40,28 +41,28 @@ func (j *Job) Export(ctx context.Context, file io.Writer) error {
 }
 
 // keysThatFit returns how many of the keys to read at once. A key of unknown size ends the batch.
-func keysThatFit(batch []key) (n int) {
+func keysThatFit(batch []Key) (n int) {
 	for size := int64(0); n < len(batch) && size < batchBytes; n++ {
-		size += cmp.Or(batch[n].memory, batchBytes)
+		size += cmp.Or(batch[n].Memory, batchBytes)
 	}
 	return n
 }
 
-func (j *Job) exportKeys(ctx context.Context, s *shard, batch []key, lines *json.Encoder) error {
+func (j *Job) exportKeys(ctx context.Context, c *remote.Conn, batch []Key, lines *json.Encoder) error {
 	transactions := make([][][]string, len(batch))
 	for i, k := range batch {
 		transactions[i] = k.readTransaction()
 	}
-	replies, err := s.run(ctx, slices.Concat(transactions...)...)
+	replies, err := c.Pipeline(ctx, slices.Concat(transactions...)...)
 	if err != nil {
-		return err
+		return explain(c, err)
 	}
 	for i, k := range batch {
 		n := len(transactions[i])
 		r, err := k.record(replies[:n])
 		replies = replies[n:]
 		if err != nil {
-			return s.wrap(fmt.Errorf("cannot export %.100q: %w", k.name, err))
+			return fmt.Errorf("%s: cannot export %.100q: %w", c.Addr, k.Name, err)
 		}
 		if r == nil {
 			continue
@@ -69,24 +70,25 @@ func (j *Job) exportKeys(ctx context.Context, s *shard, batch []key, lines *json
 		if err := lines.Encode(r); err != nil {
 			return err
 		}
-		j.Report.Done.add(k.name)
+		j.Report.Done.add(string(k.Name))
 	}
 	return nil
 }
 
 // readTransaction returns the commands that read a key. Without the transaction, a concurrent write could pair a
 // permanent value with the expiry time of an earlier one, and the imported key would then disappear.
-func (k key) readTransaction() [][]string {
-	commands := [][]string{{"MULTI"}, {"TYPE", k.name}, {"PEXPIRETIME", k.name}, {"DUMP", k.name}}
-	isSmall := 0 < k.memory && k.memory <= maxReadable
+func (k Key) readTransaction() [][]string {
+	name := string(k.Name)
+	commands := [][]string{{"MULTI"}, {"TYPE", name}, {"PEXPIRETIME", name}, {"DUMP", name}}
+	isSmall := 0 < k.Memory && k.Memory <= maxReadable
 	if read := forms[k.kind].read; read != nil && isSmall {
-		commands = append(commands, slices.Concat(read[:1], []string{k.name}, read[1:]))
+		commands = append(commands, slices.Concat(read[:1], []string{name}, read[1:]))
 	}
 	return append(commands, []string{"EXEC"})
 }
 
 // record converts the replies to readTransaction. It returns nil if the key no longer exists.
-func (k key) record(replies []client.Reply) (*record, error) {
+func (k Key) record(replies []client.Reply) (*record, error) {
 	results := replies[len(replies)-1]
 	kind, expiry, dump, elements := results.At(0), results.At(1), results.At(2), results.At(3)
 	for _, reply := range slices.Concat(replies, []client.Reply{kind, expiry, dump}) {
@@ -98,7 +100,7 @@ func (k key) record(replies []client.Reply) (*record, error) {
 		return nil, nil
 	}
 	r := &record{Type: kind.Text, ExpiresAt: max(expiry.Int(), 0), Dump: []byte(dump.Text)}
-	r.setName(k.name)
+	r.setName(string(k.Name))
 	f, known := forms[r.Type]
 	switch {
 	case !known, r.Dump[0] >= rdb.FirstOwnType: // the newer RDB types hold more than elements, such as field TTLs

@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/gateway"
 )
 
 // Check reads a whole export, and counts the keys that Import would send. It does not contact the server.
@@ -25,15 +27,15 @@ func (j *Job) Check(ctx context.Context, file io.Reader) error {
 //
 // It notices a damaged line only when it gets there, so the caller must run Check first, as a job of its own.
 func (j *Job) Import(ctx context.Context, file io.Reader, replace bool) error {
-	err := j.withShards(ctx, func(shards []*shard) error {
+	err := j.withPrimaries(ctx, func(shards []*deployment.Primary) error {
 		return j.readBatches(ctx, file, func(batch []*record) error {
 			byOwner := make([][][]string, len(shards))
 			for _, r := range batch {
-				owner := j.Layout.OwnerOf(r.name())
+				owner := j.Layout.PrimaryOf(r.name())
 				byOwner[owner] = append(byOwner[owner], r.restoreCommand(replace))
 			}
 			for i, s := range shards {
-				if err := j.write(ctx, s, byOwner[i]); err != nil {
+				if err := j.write(ctx, s.Conn, byOwner[i]); err != nil {
 					return err
 				}
 			}
@@ -75,7 +77,7 @@ func (j *Job) readBatches(ctx context.Context, file io.Reader, visit func([]*rec
 		}
 		lines++
 		size += len(r.name()) + len(r.Value) + len(r.Dump)
-		if lines < batchKeys && size < batchBytes {
+		if lines < BatchKeys && size < batchBytes {
 			return nil
 		}
 		return flush()
@@ -89,12 +91,12 @@ func (j *Job) readBatches(ctx context.Context, file io.Reader, visit func([]*rec
 // admit reports whether to import a key. It counts an expired key as skipped: restoring one with REPLACE would delete
 // the key that the database has now.
 func (j *Job) admit(r *record) bool {
-	k := key{name: r.name(), kind: r.Type, expires: r.ExpiresAt != 0}
-	if !j.selectsName(k.name) || !j.selectsValue(k) {
+	k := Key{Name: gateway.Bytes(r.name()), kind: r.Type, Expires: r.ExpiresAt != 0}
+	if !j.selectsName(string(k.Name)) || !j.selectsValue(k) {
 		return false
 	}
-	if k.expires && clock.UnixMilli(r.ExpiresAt) <= clock.Millis(clock.Real) {
-		j.Report.skip(Expired, k.name)
+	if k.Expires && clock.UnixMilli(r.ExpiresAt) <= clock.Millis(clock.Real) {
+		j.Report.skip(Expired, string(k.Name))
 		return false
 	}
 	return true

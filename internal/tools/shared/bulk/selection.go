@@ -56,17 +56,17 @@ func (s *Selection) selectsName(name string) bool {
 	return inFolder && matches && strings.HasPrefix(name, string(s.Prefix))
 }
 
-// key is what a selection needs to know about a key.
-type key struct {
-	name    string
-	kind    string // the reply to TYPE
-	expires bool
-	memory  int64 // in bytes; 0 if it is unknown
+// Key is what a selection needs to know about a key.
+type Key struct {
+	Name    gateway.Bytes `json:"name"`
+	Memory  int64         `json:"memory"` // in bytes; 0 if it is unknown
+	Expires bool          `json:"-"`
+	kind    string        // the reply to TYPE
 }
 
-func (s *Selection) selectsValue(k key) bool {
+func (s *Selection) selectsValue(k Key) bool {
 	hasType := s.Type == "" || strings.EqualFold(s.Type, k.kind)
-	return hasType && k.memory >= s.MinMemory && !(s.NoTTL && k.expires)
+	return hasType && k.Memory >= s.MinMemory && !(s.NoTTL && k.Expires)
 }
 
 // Filter selects keys, as the options of PREFIXES do.

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -77,11 +78,10 @@ func (s Selection) filter(next nextBatch, slots *hashslot.SlotSet) nextBatch {
 
 // everyKey iterates over the selected database with SCAN.
 func everyKey(ctx context.Context, c *remote.Conn) nextBatch {
-	cursor := "0"
+	var cursor Cursor
 	return func() ([]string, bool, error) {
-		page, err := c.Do(ctx, "SCAN", cursor, "COUNT", strconv.Itoa(BatchSize))
-		cursor = page.At(0).Text
-		return page.At(1).Texts(), cursor != "0", err
+		keys, err := cursor.Next(ctx, c, "*", BatchSize)
+		return keys, !cursor.IsDone(), err
 	}
 }
 
@@ -100,4 +100,20 @@ func randomKeys(ctx context.Context, c *remote.Conn, draws int) nextBatch {
 		draws -= BatchSize
 		return keys, draws > 0, err
 	}
+}
+
+// Cursor iterates over the selected database with SCAN. The zero value is the beginning.
+type Cursor string
+
+// IsDone reports whether Next has returned the last keys.
+func (cursor Cursor) IsDone() bool { return cursor == "0" }
+
+// Next returns those among the next count keys or so that match a pattern.
+func (cursor *Cursor) Next(ctx context.Context, c *remote.Conn, pattern string, count int) ([]string, error) {
+	page, err := c.Do(ctx, "SCAN", cmp.Or(string(*cursor), "0"), "MATCH", pattern, "COUNT", strconv.Itoa(count))
+	if err != nil {
+		return nil, err
+	}
+	*cursor = Cursor(page.At(0).Text)
+	return page.At(1).Texts(), nil
 }

@@ -1,5 +1,8 @@
-// Package deployment finds the primaries behind the address that a user has given, and finds them again after a
-// failover. A deployment is a single server, servers under Sentinel, a cluster, a quorum group or a cluster of groups.
+// Package deployment finds the primaries behind the address that a user has given, finds them again after a failover,
+// and pauses their writes. A deployment is a single server, servers under Sentinel, a cluster, a quorum group or a
+// cluster of groups.
+//
+// A tool that must not miss a key calls Find, visits each primary, and then calls Recheck.
 package deployment
 
 import (
@@ -7,60 +10,65 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
+	"sync"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/cluster/wire"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/shared/gateway"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/topology"
 )
-
-// SentinelPasswords is where Seed.SentinelPassword comes from.
-var SentinelPasswords = client.PasswordSource{Role: "Sentinel", RoleOnly: true}
 
 // Seed is an address in a deployment, with the login for all of its servers.
 type Seed struct {
-	client.Endpoint
+	remote.Config
 	// Sentinel, unless empty, says that the address is a Sentinel's, and names the primary to ask it for.
 	Sentinel         string
 	SentinelPassword string
+	SentinelOption   string // the option that sets Sentinel, for messages; "" if the tool has none
+	// Alone restricts the seed to its own quorum group, even if that group is a shard of a cluster.
+	Alone bool
 }
 
-// SentinelError says that a Seed leads to a Sentinel, but names no primary.
-type SentinelError struct {
-	Primary string // the name of the first primary that the Sentinel monitors
-}
+// Primary is a server with its part of the data. A server outside of a cluster is one with all slots, whatever its
+// role.
+type Primary struct {
+	*remote.Conn
+	Info  client.Info // all sections, as of Find; empty if a Verbatim seed may not run INFO
+	Slots *hashslot.SlotSet
+	// IsShard is set in a cluster, unless that is a single group.
+	IsShard bool
+	// Number is the shard's number in a cluster of several groups, and otherwise 0.
+	Number int
 
-// Error implements error.
-func (*SentinelError) Error() string { return "a Sentinel has no data" }
+	epoch  uint64
+	isDown bool // the node answers, but serves no keys
+}
 
 // Deployment is what its servers have said at one time. It does not change.
 type Deployment struct {
 	// Primaries have all keys between them. They are in the order of their first slots, which a failover leaves alone.
-	Primaries []topology.Owner
+	// Their connections open on first use.
+	Primaries []*Primary
 	// Standbys are the replicas that a failover could promote, without those that are known to be down. The followers
 	// of a group are not among them, because they take their settings from their leader.
 	Standbys []client.Endpoint
 
-	seed    Seed
-	timeout time.Duration
-	asked   string   // the address that has answered
-	others  []string // further addresses that can take its place
-	scope   string
+	seed      Seed
+	asked     string     // the address that has answered
+	others    []string   // further addresses that can take its place
+	idle      []*Primary // the shards of a cluster of groups that have no slots
+	isCluster bool
+	trouble   error // why the primaries may not show each key once; an ErrUnsettled
 }
 
-// Find returns the deployment behind seed. Each server may stay silent for timeout. In a cluster, each slot must
-// have exactly one primary, which is up and moves no slots. Any other server counts as a primary, whatever its role.
-func Find(ctx context.Context, seed Seed, timeout time.Duration) (*Deployment, error) {
-	return find(ctx, seed, seed.Addr, timeout)
-}
+// ErrUnsettled is in the error for a state of a cluster that is usually temporary, such as a migration of slots.
+var ErrUnsettled = errors.New("the cluster is not ready")
+
+func unsettledf(format string, args ...any) error { return remote.Markf(ErrUnsettled, format, args...) }
+
+// Find returns the deployment behind seed. In a cluster, each slot must have exactly one primary, which is up and moves
+// no slots. The caller must close the deployment if it uses the connections.
+func Find(ctx context.Context, seed Seed) (*Deployment, error) { return find(ctx, seed, seed.Addr) }
 
 // FindAgain returns the deployment as it is now. It asks other servers if the one that has answered last is gone.
 func (d *Deployment) FindAgain(ctx context.Context) (*Deployment, error) {
@@ -71,7 +79,7 @@ func (d *Deployment) FindAgain(ctx context.Context) (*Deployment, error) {
 			continue
 		}
 		tried[addr] = true
-		now, err := find(ctx, d.seed, addr, d.timeout)
+		now, err := find(ctx, d.seed, addr)
 		if err == nil {
 			return now, nil
 		}
@@ -80,123 +88,89 @@ func (d *Deployment) FindAgain(ctx context.Context) (*Deployment, error) {
 	return nil, first
 }
 
-func find(ctx context.Context, seed Seed, addr string, timeout time.Duration) (_ *Deployment, err error) {
-	d := &Deployment{seed: seed, timeout: timeout, asked: addr}
-	server := seed.Endpoint
-	if addr != seed.Addr {
-		server = seed.At(addr)
+func find(ctx context.Context, seed Seed, addr string) (*Deployment, error) {
+	d, err := survey(ctx, seed, addr)
+	if err == nil && d.trouble != nil {
+		return nil, d.trouble
 	}
-	if seed.Sentinel != "" {
+	return d, err
+}
+
+// FindAlone returns the server at the seed, or the one that its Sentinel names, even if that is a node of a cluster.
+// The connection is the one that has answered, because a load balancer may lead the next elsewhere. The caller must
+// close it.
+func (seed Seed) FindAlone(ctx context.Context) (*Primary, error) {
+	return (&Deployment{seed: seed, asked: seed.Addr}).ask(ctx)
+}
+
+func (d *Deployment) ask(ctx context.Context) (p *Primary, err error) {
+	server := d.seed.Endpoint
+	if d.asked != server.Addr {
+		server = server.At(d.asked)
+	}
+	if d.seed.Sentinel != "" {
 		if server, err = d.askSentinel(ctx, server); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.askServer(ctx, server); err != nil {
+	return d.seed.describe(ctx, server)
+}
+
+// survey is like find, but returns a cluster whose primaries all answer even if it has trouble.
+func survey(ctx context.Context, seed Seed, addr string) (*Deployment, error) {
+	d := &Deployment{seed: seed, asked: addr}
+	p, err := d.ask(ctx)
+	if err != nil {
 		return nil, err
 	}
+	defer p.Close()
+	d.isCluster = p.Mode == "cluster" || p.Info.InCluster()
+	switch {
+	case seed.Alone && p.Info.InGroup():
+	case p.OwnNumber() == 0:
+		return nil, fmt.Errorf("%s is not a shard of a cluster: %s", p.Addr, p.Info["shard_problem"])
+	case d.isCluster:
+		return d, d.askCluster(ctx, p)
+	}
+	d.Primaries, d.others = []*Primary{p}, append(d.others, p.Members()...)
 	return d, nil
 }
 
-// askServer makes a server the only primary, unless it is a cluster node.
-func (d *Deployment) askServer(ctx context.Context, server client.Endpoint) error {
-	conn := &remote.Conn{Endpoint: server, Timeout: d.timeout}
-	defer conn.Close()
-	info, err := conn.Info(ctx, "default")
-	switch {
-	case err != nil:
-		return err
-	case info["sentinel_masters"] != "":
-		return &SentinelError{Primary: cmp.Or(info.Parts("master0")["name"], "NAME")}
-	case InCluster(info):
-		if err := d.listNodes(ctx, conn, info); err != nil {
-			return err
-		}
-		return d.readLayout(ctx, server)
+// describe connects to one server, and takes it for a primary with all slots. The caller must close it.
+func (seed Seed) describe(ctx context.Context, server client.Endpoint) (_ *Primary, err error) {
+	p := &Primary{Conn: seed.To(server), Slots: hashslot.All()}
+	p.Info, err = p.Conn.Info(ctx, "everything")
+	if p.Info.IsSentinel() {
+		err = fmt.Errorf("%s is a Sentinel, and a Sentinel has no data%s", p.Addr, seed.howToName(p.Info))
 	}
-	d.Primaries, d.scope = []topology.Owner{{Endpoint: server, Slots: *hashslot.All(), Info: info}}, server.Addr
-	for i := 0; InGroup(info) && info["member"+strconv.Itoa(i)] != ""; i++ {
-		d.others = append(d.others, info.Parts("member" + strconv.Itoa(i))["addr"])
+	if err != nil && !(seed.Verbatim && remote.Unavailable(err)) { // an application's user may lack that right
+		p.Close()
+		return nil, err
 	}
-	return nil
+	return p, nil
 }
 
-func (d *Deployment) readLayout(ctx context.Context, node client.Endpoint) error {
-	g := gateway.New(node, clock.Real)
-	defer g.Close()
-	layout, err := topology.ReadLayout(ctx, g, "")
-	if err != nil {
-		return err
+// Close closes the connections. The next command opens a new one.
+func (d *Deployment) Close() {
+	for _, p := range slices.Concat(d.Primaries, d.idle) {
+		p.Close()
 	}
-	d.Primaries, d.scope = layout.Owners, layout.String()
-	slices.SortFunc(d.Primaries, func(a, b topology.Owner) int {
-		x, _ := a.Slots.First()
-		y, _ := b.Slots.First()
-		return x - y
-	})
-	return nil
 }
 
-// listNodes notes the other nodes that a cluster node with that INFO knows.
-func (d *Deployment) listNodes(ctx context.Context, conn *remote.Conn, info client.Info) error {
-	table, err := topology.ClusterNodes(ctx, conn.Addr, conn.Do)
-	if err != nil {
-		return err
+// Each calls f for all items at the same time, and waits. The first error cancels the others, and is returned.
+func Each[T any](ctx context.Context, items []T, f func(ctx context.Context, i int, item T) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var calls sync.WaitGroup
+	for i, item := range items {
+		calls.Go(func() {
+			if err := f(ctx, i, item); err != nil {
+				cancel(err)
+			}
+		})
 	}
-	hasSlots := map[string]bool{}
-	for _, node := range table.Nodes {
-		hasSlots[node.ID] = !node.Slots.Empty()
-	}
-	for _, node := range table.Nodes {
-		if node.Flags.Any(wire.Handshake | wire.NoAddress | wire.Failed) {
-			continue
-		}
-		endpoint := conn.At(node.Address.DialAddr(false))
-		endpoint.Announced = node.Address.Hostname
-		d.others = append(d.others, endpoint.Addr)
-		if hasSlots[node.Primary] && !InGroup(info) {
-			d.Standbys = append(d.Standbys, endpoint)
-		}
-	}
-	return nil
-}
-
-// askSentinel notes the other Sentinels and the replicas, and returns the primary. Those get the passwords that the
-// Sentinel itself sends them.
-func (d *Deployment) askSentinel(ctx context.Context, sentinel client.Endpoint) (client.Endpoint, error) {
-	sentinel.User, sentinel.Password = "", d.seed.SentinelPassword
-	sentinel.PasswordHint = SentinelPasswords.Hint()
-	conn := &remote.Conn{Endpoint: sentinel, Timeout: d.timeout}
-	defer conn.Close()
-	name := d.seed.Sentinel
-	replies, err := conn.DoAll(ctx,
-		remote.Command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name},
-		remote.Command{"SENTINEL", "REPLICAS", name},
-		remote.Command{"SENTINEL", "SENTINELS", name},
-	)
-	if err != nil {
-		return client.Endpoint{}, fmt.Errorf("cannot ask the Sentinel for %q: %w", name, err)
-	}
-	primary, replicas, sentinels := replies[0], replies[1], replies[2]
-	primaryAddr := net.JoinHostPort(primary.At(0).Text, primary.At(1).Text)
-	for _, addr := range reachable(replicas) {
-		if addr != primaryAddr { // during a failover, the new primary is still listed
-			d.Standbys = append(d.Standbys, d.seed.At(addr))
-		}
-	}
-	d.others = reachable(sentinels)
-	return d.seed.At(primaryAddr), nil
-}
-
-// reachable returns the addresses in a Sentinel's list, without those that it cannot reach. A tool that reads the
-// replication stream is listed with the port 0.
-func reachable(instances client.Reply) (addrs []string) {
-	for _, instance := range instances.Elems {
-		port := instance.Field("port").Text
-		if port != "0" && !strings.Contains(instance.Field("flags").Text, "s_down") {
-			addrs = append(addrs, net.JoinHostPort(instance.Field("ip").Text, port))
-		}
-	}
-	return addrs
+	calls.Wait()
+	return context.Cause(ctx)
 }
 
 // ErrChanged is in the error of Recheck.
@@ -210,39 +184,64 @@ func (d *Deployment) Recheck(ctx context.Context) (*Deployment, error) {
 		return nil, context.Cause(ctx)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrChanged, err)
-	case !slices.EqualFunc(d.Primaries, now.Primaries, isSamePrimary):
+	case !slices.EqualFunc(d.Primaries, now.Primaries, (*Primary).isUnchanged):
 		return nil, ErrChanged
 	}
 	return now, nil
 }
 
-func isSamePrimary(was, is topology.Owner) bool {
-	return was.IsUnchanged(is) && was.Info["run_id"] == is.Info["run_id"] && was.Info["role"] == is.Info["role"]
+// isUnchanged reports whether a later reading shows the same process in the same role, with the same slots.
+//
+// It also notices a slot that has left and come back. That raises an epoch in a cluster with a bus. A group
+// counts its moves, including the cancelled ones, which hide their keys for a moment.
+func (p *Primary) isUnchanged(now *Primary) bool {
+	differs := func(field string) bool { return p.Info[field] != now.Info[field] }
+	return p.Addr == now.Addr && *p.Slots == *now.Slots && p.epoch == now.epoch &&
+		!slices.ContainsFunc([]string{"run_id", "role", "shard_moves_released", "shard_moves_cancelled"}, differs)
+}
+
+// CheckInSync refuses a replica whose data may be of any age.
+func (p *Primary) CheckInSync() error {
+	if p.Info.IsReplica() && p.Info["master_link_status"] != "up" {
+		return fmt.Errorf("%s is not connected to its primary, so its data may be old or missing", p.Addr)
+	}
+	return nil
+}
+
+// PrimaryOf returns the index in Primaries of the server that has a key.
+func (d *Deployment) PrimaryOf(key string) int {
+	slot := hashslot.Slot([]byte(key))
+	return slices.IndexFunc(d.Primaries, func(p *Primary) bool { return p.Slots.Has(slot) })
 }
 
 // IsSingle reports whether the deployment is one server, whose role neither Sentinel nor a cluster or group controls.
 func (d *Deployment) IsSingle() bool {
-	info := d.Primaries[0].Info
-	return d.seed.Sentinel == "" && !InCluster(info) && !InGroup(info)
+	return d.seed.Sentinel == "" && !d.isCluster && !d.Primaries[0].Info.InGroup()
 }
 
 // IsCluster reports whether the deployment is a cluster of either kind.
-func (d *Deployment) IsCluster() bool { return InCluster(d.Primaries[0].Info) }
+func (d *Deployment) IsCluster() bool { return d.isCluster }
 
 // String returns a phrase such as "all 16384 slots on 3 shards", or the address of a server outside of a cluster.
-func (d *Deployment) String() string { return d.scope }
-
-// InCluster reports whether the server with that INFO is a cluster node.
-func InCluster(info client.Info) bool { return info["cluster_enabled"] == "1" }
-
-// InGroup reports whether the server with that INFO is a member of a quorum group.
-func InGroup(info client.Info) bool { return info["quorum_state"] != "" }
-
-// Identity returns a name that lasts as long as a primary's settings and acknowledged writes do. A server forgets
-// both when it restarts. A group keeps them under any leader, and has one replication ID for life.
-func Identity(info client.Info) string {
-	if InGroup(info) {
-		return info["master_replid"]
+func (d *Deployment) String() string {
+	switch {
+	case !d.isCluster:
+		return d.Primaries[0].Addr
+	case len(d.Primaries) == 1:
+		return fmt.Sprintf("all %d slots on 1 shard", hashslot.Slots)
 	}
-	return info["run_id"]
+	return fmt.Sprintf("all %d slots on %d shards", hashslot.Slots, len(d.Primaries))
+}
+
+// Summary returns the last line of a tool that has covered one database on all primaries.
+func (d *Deployment) Summary(db int) string {
+	var others int64
+	for _, p := range d.Primaries {
+		others += p.Info.Keys() - p.Info.Databases()[db]
+	}
+	text := fmt.Sprintf("Covered database %d of %s.", db, d)
+	if others > 0 {
+		text += fmt.Sprintf(" Not included: %d key(s) in other databases.", others)
+	}
+	return text
 }

@@ -1,4 +1,4 @@
-// Package gateway holds the connections of one session of the console, or of a bulk command of the cli.
+// Package gateway holds the connections of one session of the console.
 //
 // Each is an ordinary connection as the session's ACL user, in RESP2. A Gateway dials only the server that the tool
 // was started for, the seed, and the nodes that the topology names.
@@ -16,6 +16,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Target is a database of a node. An empty Node means the seed.
@@ -65,7 +66,7 @@ type pool struct {
 	endpoint    client.Endpoint
 	inUse       chan struct{} // semaphore with poolSize slots
 	unconfirmed atomic.Bool
-	idle        []*Conn
+	idle        []*remote.Conn
 	checked     clock.Mono // when the node last accepted the credentials
 }
 
@@ -184,26 +185,27 @@ func (g *Gateway) Endpoint(ctx context.Context, node string) (client.Endpoint, e
 }
 
 // Dial returns a connection outside the pool, which the caller must close.
-func (g *Gateway) Dial(ctx context.Context, t Target) (*Conn, error) {
+func (g *Gateway) Dial(ctx context.Context, t Target) (*remote.Conn, error) {
 	p, err := g.find(ctx, t.Node)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	c, err := dial(ctx, p.endpoint)
-	if err != nil {
-		return nil, g.explain(p, err)
+	c := newConn(p.endpoint)
+	if err = c.Open(ctx); err != nil {
+		return nil, g.explainLogin(p, err)
 	}
-	if err := c.Until(ctx, func() error { return c.prepare(t.DB) }); err != nil {
+	if err := c.Select(ctx, t.DB); err != nil {
 		c.Close()
-		return nil, g.explain(p, err)
+		return nil, Explain(c.Addr, err)
 	}
 	return c, nil
 }
 
-// With lends f a connection of the pool. f must leave it outside of a transaction, or return an error.
-func (g *Gateway) With(ctx context.Context, t Target, f func(c *Conn) error) error {
+// With lends f a connection of the pool, with a context that ends after Timeout. f must leave it outside of a
+// transaction, or return an error.
+func (g *Gateway) With(ctx context.Context, t Target, f func(context.Context, *remote.Conn) error) error {
 	p, err := g.find(ctx, t.Node)
 	if err != nil {
 		return err
@@ -214,36 +216,34 @@ func (g *Gateway) With(ctx context.Context, t Target, f func(c *Conn) error) err
 	case p.inUse <- struct{}{}:
 		defer func() { <-p.inUse }()
 	case <-ctx.Done():
-		return g.explain(p, ctx.Err())
+		return Explain(p.endpoint.Addr, ctx.Err())
 	}
 	c, err := g.take(ctx, p)
 	if err != nil {
-		return g.explain(p, err)
+		return g.explainLogin(p, err)
 	}
-	err = c.Until(ctx, func() error {
-		if err := c.prepare(t.DB); err != nil {
-			return err
-		}
-		return f(c)
-	})
+	if err = c.Select(ctx, t.DB); err == nil {
+		err = f(ctx, c)
+	}
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if err != nil || g.closed || g.pools[p.endpoint.Addr] != p {
+	mayStopTouching := c.NoTouchErr != nil && !remote.Unavailable(c.NoTouchErr) // as after loading
+	if err != nil || mayStopTouching || g.closed || g.pools[p.endpoint.Addr] != p {
 		c.Close()
 	} else {
 		p.idle = append(p.idle, c)
 	}
-	return g.explain(p, err)
+	return Explain(c.Addr, err)
 }
 
 // Verify returns an error unless a node has accepted the credentials within Recheck, or does so now.
 func (g *Gateway) Verify(ctx context.Context, node string) error {
-	return g.With(ctx, Target{Node: node}, func(*Conn) error { return nil })
+	return g.With(ctx, Target{Node: node}, func(context.Context, *remote.Conn) error { return nil })
 }
 
 // take returns a connection whose credentials are still good.
-func (g *Gateway) take(ctx context.Context, p *pool) (c *Conn, err error) {
+func (g *Gateway) take(ctx context.Context, p *pool) (c *remote.Conn, err error) {
 	g.mu.Lock()
 	now := g.clock.Mono()
 	isDue := now.Sub(p.checked) >= Recheck
@@ -254,13 +254,15 @@ func (g *Gateway) take(ctx context.Context, p *pool) (c *Conn, err error) {
 
 	switch {
 	case c == nil || !c.Alive():
-		c, err = dial(ctx, p.endpoint)
+		c = newConn(p.endpoint)
+		err = c.Open(ctx)
 	case isDue:
-		err = c.recheck(ctx, p.endpoint)
+		err = recheck(ctx, c)
 	default:
 		return c, nil
 	}
 	if err != nil {
+		c.Close()
 		return nil, err
 	}
 	g.mu.Lock()
@@ -269,18 +271,25 @@ func (g *Gateway) take(ctx context.Context, p *pool) (c *Conn, err error) {
 	return c, nil
 }
 
-// explain words an error of a node for people. It returns nil for nil.
-func (g *Gateway) explain(p *pool, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case refusesLogin(err) && p.endpoint.Addr == g.seed.Addr:
+func (g *Gateway) explainLogin(p *pool, err error) error {
+	if client.IsAuthError(err) && p.endpoint.Addr == g.seed.Addr {
 		g.revoked.Store(true)
 		return ErrRevoked
-	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s is not responding", p.endpoint)
 	}
-	return fmt.Errorf("%s: %w", p.endpoint, err)
+	return Explain(p.endpoint.Addr, err)
+}
+
+// Explain words an error of the node at addr for people. It returns nil for nil.
+func Explain(addr string, err error) error {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%s is not responding", addr)
+	case errors.Is(err, remote.ErrTooLarge):
+		return errTooLarge
+	case remote.Refused(err):
+		return fmt.Errorf("%s: %w", addr, err)
+	}
+	return err
 }
 
 // Run sends commands together, and returns a reply for each. It follows the redirections of a cluster once. An error
@@ -318,8 +327,8 @@ func (g *Gateway) Do(ctx context.Context, t Target, command ...string) (client.R
 }
 
 func (g *Gateway) pipeline(ctx context.Context, t Target, commands [][]string) (replies []client.Reply, err error) {
-	err = g.With(ctx, t, func(c *Conn) (err error) {
-		replies, err = c.Pipeline(commands...)
+	err = g.With(ctx, t, func(ctx context.Context, c *remote.Conn) (err error) {
+		replies, err = c.Pipeline(ctx, commands...)
 		return err
 	})
 	return replies, err
@@ -334,23 +343,4 @@ func (g *Gateway) Redirection(err error) (node string, asks, ok bool) {
 		return "", false, false
 	}
 	return g.seed.At(words[2]).Addr, words[0] == "ASK", true
-}
-
-// IsReply reports whether err is an error reply that begins with one of the texts.
-func IsReply(err error, beginnings ...string) bool {
-	reply, _ := errors.AsType[client.Error](err)
-	for _, text := range beginnings {
-		if strings.HasPrefix(string(reply), text) {
-			return true
-		}
-	}
-	return false
-}
-
-// Unavailable reports whether err says that the server lacks a command, or the user the right to it.
-func Unavailable(err error) bool { return IsReply(err, "NOPERM", "ERR unknown", "ERR Unknown") }
-
-// DeniesKey reports whether err says that the user may run the command, but not on that key.
-func DeniesKey(err error) bool {
-	return IsReply(err, "NOPERM") && strings.Contains(err.Error(), "to access")
 }

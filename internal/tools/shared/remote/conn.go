@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"math"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -20,18 +21,38 @@ const (
 	DefaultName = ToolPrefix + "migrate"
 )
 
+// Config says how to talk to a server.
+type Config struct {
+	client.Endpoint
+	Timeout time.Duration // how long the server may stay silent; 0 leaves that to the contexts
+	Name    string        // for CLIENT LIST; "" means DefaultName
+	// Verbatim is for a connection that stands for a person. It leaves error replies as the server has sent them, and
+	// does not ask for the server's time, which would leave refusals in ACL LOG.
+	Verbatim bool
+}
+
+// To returns a connection to another server, in database 0.
+func (c Config) To(e client.Endpoint) *Conn {
+	c.Endpoint = e
+	return &Conn{Config: c}
+}
+
 // Conn is a connection to a server. It connects on first use, and again on the first use
 // after a failure. It is not safe for concurrent use.
 type Conn struct {
-	client.Endpoint
-	Timeout time.Duration // how long the server may stay silent; must be positive
-	Name    string        // for CLIENT LIST; "" means DefaultName
+	Config
+	MaxReplies int // how many bytes one call may receive; 0 for no limit
 	// Dialer, unless nil, takes the place of Endpoint.Dial.
 	Dialer func(context.Context) (net.Conn, error)
 	// BeforeSend, unless nil, gets the commands of each pipeline.
 	BeforeSend func([]Command)
 
+	// The last login has found these.
+	Mode       string // "standalone", "cluster" or "sentinel"; "" if the server lacks HELLO
+	NoTouchErr error  // why the server counts our reads as uses of their keys, or nil
+
 	conn         *client.Conn // nil while disconnected
+	socket       *socket      // that of conn
 	limitsLifted bool         // LIFTLIMITS was sent on conn
 	db           int
 	unknown      []string // the commands that the server has said it does not know
@@ -39,9 +60,7 @@ type Conn struct {
 }
 
 // Clone returns a second connection to the same server, in database 0.
-func (c *Conn) Clone() *Conn {
-	return &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
-}
+func (c *Conn) Clone() *Conn { return &Conn{Config: c.Config, Dialer: c.Dialer} }
 
 // Close closes the connection. The next command opens a new one.
 func (c *Conn) Close() {
@@ -82,7 +101,7 @@ func (c *Conn) Pipeline(ctx context.Context, commands ...Command) ([]client.Repl
 		c.BeforeSend(commands)
 	}
 	var replies []client.Reply
-	err := c.exchange(ctx, func(conn *client.Conn) (err error) {
+	err := c.Exchange(ctx, func(conn *client.Conn) (err error) {
 		replies, err = conn.Pipeline(commands...)
 		return err
 	})
@@ -92,7 +111,9 @@ func (c *Conn) Pipeline(ctx context.Context, commands ...Command) ([]client.Repl
 
 	for i, command := range commands {
 		name := command[0]
-		wrapErrors(&replies[i], c.Addr, name)
+		if !c.Verbatim {
+			wrapErrors(&replies[i], c.Addr, name)
+		}
 		if Unknown(replies[i].Err) && !c.Lacks(name) {
 			c.unknown = append(c.unknown, name)
 		}
@@ -106,7 +127,7 @@ func (c *Conn) Pipeline(ctx context.Context, commands ...Command) ([]client.Repl
 func (c *Conn) Flush(
 	ctx context.Context, isPong func(client.Reply) bool, commands ...Command,
 ) (received []client.Reply, err error) {
-	err = c.exchange(ctx, func(conn *client.Conn) error {
+	err = c.Exchange(ctx, func(conn *client.Conn) error {
 		if err := conn.Send(append(commands, Command{"PING"})...); err != nil {
 			return err
 		}
@@ -146,112 +167,40 @@ func (c *Conn) LiftLimits(ctx context.Context) error {
 // Lacks reports whether the server has said that it does not know a command.
 func (c *Conn) Lacks(command string) bool { return slices.Contains(c.unknown, command) }
 
-// exchange connects if necessary and calls talk. The end of ctx interrupts talk by closing the connection. So does any
-// failure, because nobody knows then where the next reply begins.
-func (c *Conn) exchange(ctx context.Context, talk func(*client.Conn) error) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
+// Alive reports whether an idle connection without a Timeout is still open, and closes it otherwise. So no command is
+// sent to a server that has restarted, only to leave in doubt whether it has run.
+func (c *Conn) Alive() bool {
 	if c.conn == nil {
-		if err := c.connect(ctx); err != nil {
-			c.Close()
-			return err
-		}
+		return false
 	}
+	_ = c.socket.SetReadDeadline(clock.Deadline(time.Millisecond))
+	_, err := c.conn.In.Peek(1)
+	_ = c.socket.SetReadDeadline(time.Time{})
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return true
+	}
+	c.Close()
+	return false
+}
 
+// Exchange connects if necessary and calls talk. The end of ctx interrupts talk by closing the connection. So does any
+// failure, because nobody knows then where the next reply begins.
+func (c *Conn) Exchange(ctx context.Context, talk func(*client.Conn) error) error {
+	if err := c.Open(ctx); err != nil {
+		return err
+	}
+	c.socket.allowance = cmp.Or(c.MaxReplies, math.MaxInt)
 	stop := context.AfterFunc(ctx, c.conn.Close)
 	err := talk(c.conn)
 	if !stop() { // success must mean that the connection is still open
 		err = context.Cause(ctx)
 	}
-	if err != nil {
-		c.Close()
-		return cmp.Or(context.Cause(ctx), disconnectedf("no answer from %s: %w", c.Addr, err))
+	if err == nil {
+		return nil
 	}
-	return nil
-}
-
-// connect dials, logs in, selects the database and reads the server's clock.
-func (c *Conn) connect(ctx context.Context) error {
-	c.DialTimeout = c.Timeout
-	dial := c.Dial
-	if c.Dialer != nil {
-		dial = c.Dialer
-	}
-	socket, err := dial(ctx)
-	if err != nil {
-		return cmp.Or(context.Cause(ctx), disconnectedf("cannot connect to %s: %w", c.Addr, err))
-	}
-	c.conn = client.NewConn(WithIdleTimeout(socket, c.Timeout))
-
-	endpoint := c.Endpoint
-	endpoint.DB = c.db
-	login := append(endpoint.Login(), Command{"PING"})
-	if _, err := c.DoAll(ctx, login...); err != nil {
-		return c.loginFailure(ctx, err)
-	}
-
-	// The server may refuse each of these.
-	replies, err := c.Pipeline(ctx,
-		Command{"CLIENT", "SETNAME", cmp.Or(c.Name, DefaultName)},
-		Command{"CLIENT", "NO-TOUCH", "ON"}, // our reads should not change which keys get evicted
-		Command{"READONLY"},                 // or a cluster replica would redirect our reads
-		Command{"TIME"},
-	)
-	if err != nil {
+	c.Close()
+	if Refused(err) {
 		return err
 	}
-	if now := replies[3]; now.Err == nil {
-		seconds, micros := now.At(0).Int(), now.At(1).Int()
-		c.clockOffset = clock.UnixMilli(seconds*1000 + micros/1000).MillisSince(clock.Millis(clock.Real))
-	}
-	return nil
-}
-
-// loginFailure does not wrap err, which is no refusal of the caller's command.
-func (c *Conn) loginFailure(ctx context.Context, err error) error {
-	if client.IsClosed(err) {
-		if outage := c.Endpoint.GroupOutage(ctx); outage != "" {
-			return disconnectedf("cannot log in to %s: %s", c.Addr, outage)
-		}
-		return disconnectedf("cannot log in: %v; check the port, and whether it needs TLS", err)
-	}
-	if errors.Is(err, ErrDisconnected) {
-		return err
-	}
-	return fmt.Errorf("cannot log in: %v", client.WithHint(err, c.PasswordHint))
-}
-
-// WithIdleTimeout returns a socket that times out only when no bytes move, so that a large value may take its time.
-func WithIdleTimeout(socket net.Conn, timeout time.Duration) net.Conn {
-	return idleConn{socket, timeout}
-}
-
-type idleConn struct {
-	net.Conn
-	timeout time.Duration
-}
-
-// Read implements io.Reader.
-func (c idleConn) Read(p []byte) (int, error) {
-	c.extend()
-	return c.Conn.Read(p)
-}
-
-// Write implements io.Writer. It writes in parts, each with a deadline of its own.
-func (c idleConn) Write(p []byte) (total int, err error) {
-	const partSize = 256 << 10
-	for part := range slices.Chunk(p, partSize) {
-		c.extend()
-		n, err := c.Conn.Write(part)
-		total += n
-		if err != nil {
-			return total, err
-		}
-	}
-	return total, nil
-}
-
-func (c idleConn) extend() {
-	_ = c.SetDeadline(clock.Deadline(c.timeout)) // the read or write reports a closed socket
+	return cmp.Or(context.Cause(ctx), Markf(ErrDisconnected, "no answer from %s: %w", c.Addr, err))
 }

@@ -112,7 +112,7 @@ func (f *Feed) Read(p []byte) (n int, err error) {
 		f.acked = now
 		_, err = io.WriteString(conn.Socket, f.ack())
 	}
-	socket := conn.Socket.(idleConn).Conn // without its long timeout
+	socket := f.link.socket.Conn // without its long timeout
 	switch {
 	case err != nil:
 	case conn.In.Buffered() > 0:
@@ -126,7 +126,7 @@ func (f *Feed) Read(p []byte) (n int, err error) {
 	}
 	f.offset += int64(n)
 	if err != nil {
-		return n, disconnectedf("lost the connection to %s: %w", f.link.Addr, err)
+		return n, Markf(ErrDisconnected, "lost the connection to %s: %w", f.link.Addr, err)
 	}
 	return n, nil
 }

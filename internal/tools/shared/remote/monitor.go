@@ -44,7 +44,7 @@ func (c *Conn) StartMonitor(ctx context.Context) error {
 // visit must not block, and may use or change the line only until it returns. A line of over 1 MB is passed as nil.
 func (c *Conn) ReadMonitor(ctx context.Context, visit func(MonitorLine)) error {
 	defer c.Close()
-	err := c.exchange(ctx, func(conn *client.Conn) (err error) {
+	err := c.Exchange(ctx, func(conn *client.Conn) (err error) {
 		var line MonitorLine
 		leastAge := int64(math.MaxInt64) // stands for the difference between the two clocks
 		for {

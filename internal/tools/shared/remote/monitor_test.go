@@ -25,7 +25,7 @@ func TestReadMonitor(t *testing.T) {
 	go func() { _, _ = io.WriteString(theirs, strings.Join(lines, "\r\n")+"\r\n") }()
 
 	var got []string
-	c := Conn{conn: client.NewConn(ours)}
+	c := Conn{conn: client.NewConn(ours), socket: new(socket)}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	err := c.ReadMonitor(ctx, func(line MonitorLine) {

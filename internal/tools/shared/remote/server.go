@@ -7,12 +7,6 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// Info asks for one section of INFO, or for "default" or "all".
-func (c *Conn) Info(ctx context.Context, section string) (client.Info, error) {
-	reply, err := c.Do(ctx, "INFO", section)
-	return client.ParseInfo(reply.Text), err
-}
-
 // Clients returns the fields of each line of CLIENT LIST.
 func (c *Conn) Clients(ctx context.Context) (clients []client.Info, err error) {
 	list, err := c.Do(ctx, "CLIENT", "LIST")
@@ -65,21 +59,4 @@ func (c *Conn) askTimes(ctx context.Context, command string, keys []string, base
 		times = append(times, at)
 	}
 	return times, err
-}
-
-// Calls returns how often each command has succeeded, by the section commandstats of INFO. The
-// names are in lower case, and those of subcommands have the form "xgroup|create".
-func Calls(info client.Info) map[string]int64 {
-	calls := map[string]int64{}
-	for field := range info {
-		name, isCommand := strings.CutPrefix(field, "cmdstat_")
-		if !isCommand {
-			continue
-		}
-		stats := info.Parts(field)
-		if n := stats.Int("calls") - stats.Int("failed_calls"); n > 0 {
-			calls[strings.ToLower(name)] = n
-		}
-	}
-	return calls
 }

@@ -61,7 +61,7 @@ func (c *PendingSnapshot) request(ctx context.Context, diskless bool) error {
 
 // psync asks for the stream from the byte next on, and returns the first line of the answer.
 func (c *Conn) psync(ctx context.Context, id string, next int64) (line string, err error) {
-	err = c.exchange(ctx, func(conn *client.Conn) (err error) {
+	err = c.Exchange(ctx, func(conn *client.Conn) (err error) {
 		if err := conn.Send(Command{"PSYNC", id, strconv.FormatInt(next, 10)}); err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (c *Conn) psync(ctx context.Context, id string, next int64) (line string, e
 // accept takes an answer to PSYNC that announces a snapshot.
 func (c *PendingSnapshot) accept(line string) error {
 	if _, err := fmt.Sscanf(line, "+FULLRESYNC %s %d", &c.ID, &c.Offset); err != nil {
-		return &Refusal{c.link.Addr, "PSYNC", line[1:]}
+		return &Refusal{c.link.Addr, "PSYNC", client.Error(line[1:])}
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (c *PendingSnapshot) accept(line string) error {
 // Read hands the RDB file to read. Call it once.
 func (c *PendingSnapshot) Read(ctx context.Context, read func(file io.Reader) error) error {
 	var failure error // anything but a failure of the connection
-	err := c.link.exchange(ctx, func(conn *client.Conn) error {
+	err := c.link.Exchange(ctx, func(conn *client.Conn) error {
 		header, err := nextLine(conn)
 		if err != nil {
 			return err

@@ -7,47 +7,12 @@ import (
 	"slices"
 	"strconv"
 
-	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/gateway"
 )
-
-// ClusterNodes reads CLUSTER NODES from the server at addr, to which do sends a command. The port in each line is the
-// one for a connection like do's, with or without TLS, and is in Address.Port.
-func ClusterNodes(ctx context.Context, addr string, do Sender) (*nodesconf.File, error) {
-	reply, err := do(ctx, "CLUSTER", "NODES")
-	if err != nil {
-		return nil, err
-	}
-	table, err := nodesconf.Parse(reply.Text, false)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the CLUSTER NODES of %s: %w", addr, err)
-	}
-	return table, nil
-}
-
-// Sender sends a command to one server. An error reply is an error.
-type Sender func(ctx context.Context, command ...string) (client.Reply, error)
-
-// dialable leaves out the nodes without an address, and those in a handshake, whose address somebody has only typed.
-func dialable(table *nodesconf.File) []nodesconf.Node {
-	return slices.DeleteFunc(slices.Clone(table.Nodes), func(n nodesconf.Node) bool {
-		return n.Flags.Any(wire.Handshake | wire.NoAddress)
-	})
-}
-
-// SlotsOfShard returns the slots of the node that a table is from, or those of its primary.
-func SlotsOfShard(table *nodesconf.File) *hashslot.SlotSet {
-	myself := table.Myself()
-	for _, n := range table.Nodes {
-		if n.ID == myself.Primary {
-			return n.Slots
-		}
-	}
-	return myself.Slots
-}
 
 // propose tells the gateway about a line in the table of the node at from, and returns the line's address.
 func (s *discovery) propose(from string, line nodesconf.Node) string {
@@ -61,7 +26,7 @@ func (s *discovery) propose(from string, line nodesconf.Node) string {
 }
 
 func (s *discovery) tableOf(n *Node) (*nodesconf.File, error) {
-	return ClusterNodes(s.ctx, n.Addr, func(_ context.Context, command ...string) (client.Reply, error) {
+	return deployment.ClusterNodes(s.ctx, n.Addr, func(_ context.Context, command ...string) (client.Reply, error) {
 		return s.do(n, command...)
 	})
 }
@@ -72,7 +37,7 @@ func (s *discovery) clusterNodes(start *Node) (map[string]*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	lines := dialable(table)
+	lines := deployment.Dialable(table)
 	byID := map[string]*Node{}
 	for _, l := range lines {
 		byID[l.ID] = s.node(s.propose(start.Addr, l))

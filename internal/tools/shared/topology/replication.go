@@ -2,25 +2,12 @@ package topology
 
 import (
 	"cmp"
-	"iter"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"sigrun/internal/net/client"
 )
-
-// numbered yields the parts of the fields name0, name1 and so on.
-func numbered(info client.Info, name string) iter.Seq[client.Info] {
-	return func(yield func(client.Info) bool) {
-		for i := 0; info[name+strconv.Itoa(i)] != ""; i++ {
-			if !yield(info.Parts(name + strconv.Itoa(i))) {
-				return
-			}
-		}
-	}
-}
 
 // followLinks adds the primaries and replicas of all nodes, until it finds no more.
 func (s *discovery) followLinks() {
@@ -58,7 +45,7 @@ func linkProblem(info client.Info) string {
 
 // linkToReplicas takes the lags from the primary, which knows both offsets at the same instant. find may return nil.
 func (s *discovery) linkToReplicas(n *Node, find func(addr string) *Node) {
-	for line := range numbered(n.info, "slave") {
+	for line := range n.info.Numbered("slave") {
 		if line.Int("port") == 0 { // a backup tool, not a real replica
 			continue
 		}
@@ -107,7 +94,7 @@ func (s *discovery) member(addr string) *Node {
 // members describes a group as one of its members sees it.
 func (s *discovery) members(witness *Node) (nodes []*Node) {
 	info := witness.info
-	for line := range numbered(info, "member") {
+	for line := range info.Numbered("member") {
 		n := s.member(line["addr"])
 		nodes = append(nodes, n)
 		if line["addr"] == info["quorum_self"] {

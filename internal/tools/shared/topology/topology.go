@@ -16,6 +16,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/gateway"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // Topology is the nodes that belong together.
@@ -100,7 +101,7 @@ func Find(ctx context.Context, g *gateway.Gateway, starts ...string) (*Topology,
 func (s *discovery) explore(start *Node) error {
 	err := s.ask(start)
 	switch {
-	case gateway.Unavailable(err) && s.cluster(start) == nil: // the user may be allowed CLUSTER NODES but not INFO
+	case remote.Unavailable(err) && s.cluster(start) == nil: // the user may be allowed CLUSTER NODES but not INFO
 	case err != nil:
 		return err
 	case start.info.Int("shard_id") != 0 && start.info["shard1"] != "":
@@ -154,7 +155,7 @@ func (s *discovery) ask(n *Node) error {
 		return err
 	}
 	info := client.ParseInfo(r.Text)
-	n.info, n.Asked, n.Reachable, n.Version = info, true, true, Version(info)
+	n.info, n.Asked, n.Reachable, n.Version = info, true, true, info.Product()
 	n.Keys, n.Ops, n.Memory = info.Keys(), info.Int("instantaneous_ops_per_sec"), info.Int("used_memory")
 	n.Clients = info.Int("connected_clients")
 	switch {
@@ -186,15 +187,4 @@ func inParallel(nodes []*Node, f func(n *Node)) {
 		})
 	}
 	all.Wait()
-}
-
-// Version returns the product and its version. Sigrun and Valkey also report the versions that they stand in for.
-func Version(info client.Info) string {
-	switch {
-	case info["sigrun_version"] != "":
-		return "Sigrun " + info["sigrun_version"]
-	case info["valkey_version"] != "":
-		return "Valkey " + info["valkey_version"]
-	}
-	return "Redis " + info["redis_version"]
 }

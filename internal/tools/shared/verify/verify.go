@@ -10,16 +10,15 @@ package verify
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 )
 
@@ -281,30 +280,13 @@ func (p Pair) DecideBusyInPause(ctx context.Context, r *Result, limit time.Durat
 		return err
 	}
 
-	// An interrupted PAUSE could arrive after its UNPAUSE.
-	uninterrupted := context.WithoutCancel(ctx)
-	millis := strconv.FormatInt(limit.Milliseconds(), 10)
-	_, err = primary.Do(uninterrupted, "CLIENT", "PAUSE", millis, "WRITE")
-	if remote.Refused(err) {
+	hasPaused := false
+	err = deployment.Pause(ctx, []*remote.Conn{primary}, limit, func(ctx context.Context) error {
+		hasPaused = true
+		return p.DecideBusy(ctx, r)
+	})
+	if errors.Is(err, deployment.ErrPauseEnded) || !hasPaused && remote.Refused(err) {
 		return nil
-	}
-	if err == nil {
-		err = p.decideBusyWithin(ctx, r, limit)
-	}
-
-	if _, failed := primary.Do(uninterrupted, "CLIENT", "UNPAUSE"); failed != nil {
-		return errors.Join(err, fmt.Errorf("writes resume by themselves within %v: %w", limit, failed))
-	}
-	return err
-}
-
-// decideBusyWithin is DecideBusy with a time limit. Running out of time is no error.
-func (p Pair) decideBusyWithin(ctx context.Context, r *Result, limit time.Duration) error {
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	err := p.DecideBusy(limited, r)
-	if limited.Err() != nil {
-		return context.Cause(ctx)
 	}
 	return err
 }
