@@ -18,6 +18,11 @@ import (
 
 const checkAOFUsage = "Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n"
 
+const checkAOFHelp = checkAOFUsage + `
+Reads the whole append-only file and reports any corruption.
+--fix truncates it at the first error, which discards all later writes. Stop the server and copy the file first.
+`
+
 // runCheckAOF checks an append-only file, or all files of a manifest, and truncates the last if it is told to. It
 // returns 0 if the files are valid then.
 func runCheckAOF(name string, args []string) int {
@@ -36,7 +41,7 @@ func runCheckAOF(name string, args []string) int {
 	}
 	switch {
 	case len(args) == 1 && isHelp(args[0]):
-		fmt.Printf(checkAOFUsage, name)
+		fmt.Printf(checkAOFHelp, name)
 		return 0
 	case len(args) == 1:
 	case len(args) == 2 && args[0] == "--fix":

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/config"
 	"sigrun/internal/module/builtin"
@@ -14,36 +16,45 @@ import (
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
-const checkConfigUsage = `Usage: %s FILE [--sentinel] [--name value]...
+func checkConfigCommand(env *cmdline.Env) *cobra.Command {
+	var cmd *cobra.Command
+	cmd = env.Command(cmdline.Help{
+		Use: "check-config FILE [--sentinel] [--name value]...", Short: "check a config file without starting a server",
+		Long: `Checks a config file, the files that it includes and its ACL file, without starting a server.
+Lists all errors, and the lines that Sigrun ignores or treats differently.
+It does not check data files, certificates, ports or environment variables.`,
+		Examples: "sigrun check-config /etc/redis/redis.conf",
+		Statuses: "0 no errors, 1 there are errors, 2 wrong usage",
+	}, func(args []string) error {
+		env.Out.JSON = slices.Contains(args, "--json")
+		args = slices.DeleteFunc(args, func(arg string) bool { return arg == "--json" })
+		switch {
+		case len(args) == 0 || strings.Contains(args[0], "://"):
+			return cmdline.Usage("expected a config file")
+		case slices.ContainsFunc(args, isHelp):
+			return cmd.Help()
+		}
+		return printFindings(env.Out, args)
+	})
+	cmd.DisableFlagParsing, cmd.ValidArgsFunction = true, completeSettings // the arguments are those of a server
+	return cmd
+}
 
-Checks a config file, the files that it includes and its ACL file, without starting
-a server. Lists all errors, and the lines that Sigrun ignores or treats differently.
-The exit status is 1 if there are errors.
-
-It does not check data files, certificates, ports or environment variables.
-`
-
-func runCheckConfig(name string, args []string) int {
-	switch {
-	case len(args) == 0:
-		fmt.Fprintf(os.Stderr, checkConfigUsage, name)
-		return 1
-	case isHelp(args[0]):
-		fmt.Printf(checkConfigUsage, name)
-		return 0
-	}
+func printFindings(out report.Printer, args []string) error {
 	findings := checkConfig(args...)
 	for _, f := range findings {
-		fmt.Println(f)
+		fields := map[string]any{"file": f.File, "line": f.Line, "message": f.Message, "fatal": f.Fatal}
+		out.Result("finding", fields, "%v", f)
 	}
 	if slices.ContainsFunc(findings, isFatal) {
-		fmt.Println("Sigrun would not start with this configuration.")
-		return 1
+		return errors.New("Sigrun would not start with this configuration.")
 	}
-	fmt.Println("The configuration has no errors.")
-	return 0
+	out.Say("The configuration has no errors.")
+	return nil
 }
 
 func isFatal(f config.Finding) bool { return f.Fatal }

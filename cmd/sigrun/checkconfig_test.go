@@ -38,7 +38,7 @@ func TestCheckConfig(t *testing.T) {
 				t.Errorf("%q: got %v, want %q", c.text, f, c.want[i])
 			}
 		}
-		if status := runCheckConfig("check-config", args); status != c.status {
+		if status := run(append([]string{"sigrun", "check-config"}, args...)); status != c.status {
 			t.Errorf("%q: exit status %d, want %d", c.text, status, c.status)
 		}
 		if made, _ := os.ReadDir(dir); len(made) > 0 {

@@ -80,7 +80,7 @@ func runCheckRDB(name string, args []string) int {
 		return 0
 	}
 	if len(args) > 0 && isHelp(args[0]) {
-		fmt.Printf(checkRDBUsage, name)
+		fmt.Printf(checkRDBUsage+"\nReads the whole file and reports any corruption. The file is not modified.\n", name)
 		return 0
 	}
 	o, ok := parseRDBOptions(args)

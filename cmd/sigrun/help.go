@@ -1,26 +1,27 @@
 package main
 
 import (
-	"fmt"
+	"errors"
+	"io"
 	"os"
+	"slices"
 	"strings"
 
-	"golang.org/x/term"
+	"github.com/spf13/cobra"
 
-	"sigrun/internal/base/spelling"
 	"sigrun/internal/tools/reference"
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
-const topicsUsage = `
-Help:
-  sigrun help APPLET      the options of an applet, such as backup
-  sigrun help COMMAND     a command, such as SET or CONFIG GET
-  sigrun help @GROUP      the commands of a group, such as @json; @ lists the groups
+const helpExamples = `sigrun help backup verify  # a command of this program
+sigrun help CONFIG GET     # a command of the server
+sigrun help @json          # the commands of a group; @ lists the groups
 ` + settingTopics
 
-const settingTopics = `  sigrun help SETTING     a setting, such as maxmemory
-  sigrun help @settings   the names of all settings that have an effect
-  sigrun help @sigrun     the settings that Sigrun adds to those of Valkey
+const settingTopics = `sigrun help maxmemory      # a setting
+sigrun help @settings      # the names of all settings that have an effect
+sigrun help @sigrun        # the settings that Sigrun adds to those of Valkey
 `
 
 const serverUsage = `Usage: %s [FILE] [--name value]... [-]
@@ -32,7 +33,9 @@ const serverUsage = `Usage: %s [FILE] [--name value]... [-]
 Common settings:
 %s
 More:
-` + settingTopics
+%s
+With the deb and rpm packages, the data is in /var/lib/sigrun and the log in /var/log/sigrun.
+`
 
 var commonSettings = []string{
 	"port", "bind", "requirepass", "dir", "save", "appendonly", "maxmemory", "maxmemory-policy", "replicaof",
@@ -57,58 +60,65 @@ Common lines of FILE, of which only the first is needed:
 "sigrun help @sentinel" lists the commands of a running Sentinel.
 `
 
-const entrypointUsage = `Usage: %s entrypoint [ARGS...]
+const entrypointUsage = `Usage: sigrun entrypoint [ARGS...]
 
 The entrypoint of the container image. It starts the server if ARGS is empty, or
 begins with a setting or a config file. Otherwise it runs ARGS as a command.
 `
 
-// runHelp explains an applet or a topic of the reference. "cluster" is the applet, and "CLUSTER" the command.
-func runHelp(program string, words []string) int {
-	if len(words) == 0 || words[0] == "help" || isHelp(words[0]) {
-		usage(os.Stdout)
-		return 0
+// helpCommand explains a command or a topic of the reference. "cluster" is our command, and "CLUSTER" the server's.
+func helpCommand(env *cmdline.Env) *cobra.Command {
+	help := cmdline.Help{Use: "help [TOPIC]", Short: "explain a command or a setting", Examples: helpExamples}.Command()
+	help.DisableFlagParsing = true // for a topic such as --maxmemory
+	help.RunE = func(_ *cobra.Command, words []string) error {
+		topic := strings.TrimPrefix(strings.Join(words, " "), "--")
+		text := manual().Help(topic)
+		cmd, rest, _ := help.Root().Find(slices.DeleteFunc(words, isHelp)) // it fails only for a root without Args
+		if len(rest) == 0 || text == "" && cmd.HasParent() {
+			return cmd.Help()
+		}
+		if text == "" {
+			return errors.New("there is no such command, setting or @group." + cmdline.Suggest(topic, topics(cmd)))
+		}
+		_, err := io.WriteString(env.Out.Out, text)
+		return err
 	}
-	topic := strings.TrimPrefix(strings.Join(words, " "), "--")
-	text := manual().Help(topic)
-	if topic == "entrypoint" { // it would pass --help on to the server
-		fmt.Printf(entrypointUsage, program)
-		return 0
+	help.ValidArgsFunction = func(_ *cobra.Command, words []string, _ string) ([]string, cobra.ShellCompDirective) {
+		var next []string
+		before := strings.Join(append(words, ""), " ")
+		for _, topic := range topics(help.Root()) {
+			if word, ok := strings.CutPrefix(topic, before); ok && !strings.Contains(word, " ") {
+				next = append(next, word)
+			}
+		}
+		return next, cobra.ShellCompDirectiveNoFileComp
 	}
-	if a := findApplet(words[0]); a != nil && (len(words) == 1 || text == "") {
-		return a.run(program+" "+a.name, []string{"--help"})
+	return help
+}
+
+// topics returns what may follow "sigrun help".
+func topics(root *cobra.Command) (all []string) {
+	for _, cmd := range root.Commands() {
+		if !cmd.Hidden {
+			all = append(all, cmd.Name())
+		}
+		for _, sub := range cmd.Commands() {
+			all = append(all, cmd.Name()+" "+sub.Name())
+		}
 	}
-	if text == "" {
-		fmt.Fprintf(os.Stderr, "There is no applet, command, setting or @group %q.%s\n",
-			topic, suggest(topic, append(appletNames(), reference.Topics()...)))
-		return 1
+	return append(all, reference.Topics()...)
+}
+
+// completeSettings offers the settings as options, and otherwise files.
+func completeSettings(_ *cobra.Command, _ []string, begun string) (options []string, _ cobra.ShellCompDirective) {
+	for _, s := range reference.Settings() {
+		if !s.NoEffect && begun != "" && strings.HasPrefix("--"+s.Name, begun) {
+			summary, _, _ := strings.Cut(s.Text, ". ")
+			options = append(options, cobra.CompletionWithDesc("--"+s.Name, summary))
+		}
 	}
-	fmt.Print(text)
-	return 0
+	return options, cobra.ShellCompDirectiveDefault
 }
 
 // manual wraps lines only on a terminal, so that grep finds whole entries.
-func manual() reference.Terminal {
-	width, _, err := term.GetSize(int(os.Stdout.Fd()))
-	if err != nil {
-		return reference.Terminal{}
-	}
-	return reference.Terminal{Width: width - 1}
-}
-
-// appletNames returns the words that may follow "sigrun".
-func appletNames() []string {
-	names := []string{"help"}
-	for _, a := range applets {
-		names = append(names, a.name)
-	}
-	return names
-}
-
-// suggest returns a sentence to append to the complaint about a word, or "".
-func suggest(word string, names []string) string {
-	if name := spelling.Closest(word, names); name != "" {
-		return fmt.Sprintf(" Did you mean %q?", name)
-	}
-	return ""
-}
+func manual() reference.Terminal { return reference.Terminal{Width: max(report.Width(os.Stdout)-1, 0)} }

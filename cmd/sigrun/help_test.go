@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/cmdline"
 )
 
 func TestHelp(t *testing.T) {
@@ -23,13 +24,13 @@ func TestHelp(t *testing.T) {
 		{"help @sigrun", 0, "value-compression "},
 		{"help @sentinel", 0, "SENTINEL FAILOVER"},
 		{"help maxmemroy", 1, `Did you mean "maxmemory"?`},
-		{"sever", 1, `Did you mean "server"?`},
+		{"sever", 2, `Did you mean "server"?`},
 		{"server --help", 0, "Default: 6379"},
 		{"sentinel --help", 0, "sentinel monitor NAME"},
 		{"server --prot 1", 1, "Did you mean '--port'?"},
 	}
-	for _, a := range applets {
-		examples = append(examples, example{"help " + a.name, 0, "Usage: "})
+	for _, a := range commandTree(&cmdline.Env{}).Commands() {
+		examples = append(examples, example{"help " + a.Name(), 0, "Usage: "})
 	}
 	sigrun := tool{testkit.SigrunBinary(t)}
 	for _, e := range examples {

@@ -4,10 +4,7 @@
 package main
 
 import (
-	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,30 +15,41 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/seccomp"
+	"sigrun/internal/tools/benchmark"
+	"sigrun/internal/tools/cli"
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
-// applet is one of the programs in the binary.
+// applet is a program that has the syntax and the output of its counterpart in Valkey.
 type applet struct {
-	name    string // after "sigrun"
-	summary string
-	run     func(name string, args []string) int
+	name, summary string
+	run           func(name string, args []string) int
+	examples      string
 }
 
 var applets = []applet{
-	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
-	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", runCLI},
-	{"console", "open the web console: sigrun console [URL]", runConsole},
-	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
-	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
-	{"quorum", "run a local group, add and remove shards, or repair a member", runQuorum},
-	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
-	{"check-config", "check a config file: sigrun check-config FILE", runCheckConfig},
-	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
-	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
-	{"backup", "back up a running server: sigrun backup [list|verify] STORE", runBackup},
-	{"restore", "restore a backup: sigrun restore STORE --dir DIR | --target URL", runRestore},
-	{"migrate", "move data from a running server: sigrun migrate [verify] SOURCE TARGET", runMigrate},
-	{"entrypoint", "start a container as Valkey's image does: sigrun entrypoint [ARGS...]", runEntrypoint},
+	{"server", "serve clients", runServer, `sigrun server --maxmemory 256mb --maxmemory-policy allkeys-adaptive
+systemctl restart sigrun-server  # the packaged service, after editing /etc/sigrun/sigrun.conf`},
+	{"cli", "send commands to a Sigrun, Valkey or Redis server", runCLI,
+		"sigrun cli -h db.example.com --askpass\nsigrun cli --scan --pattern 'user:*'"},
+	{"sentinel", "monitor servers, and promote a replica when a primary fails", runSentinel,
+		`sigrun sentinel sentinel.conf
+systemctl enable --now sigrun-sentinel  # the packaged service, with /etc/sigrun/sentinel.conf`},
+	{"benchmark", "measure the throughput and latency of a server", runBenchmark,
+		"sigrun benchmark -t set,get -q"},
+	{"check-rdb", "check an RDB file for corruption", runCheckRDB, "sigrun check-rdb dump.rdb --biggest 10"},
+	{"check-aof", "check or repair an append-only file", runCheckAOF,
+		"sigrun check-aof appendonlydir/appendonly.aof.manifest"},
+	{"entrypoint", "start a container as Valkey's image does", runEntrypoint, "sigrun entrypoint --appendonly yes"},
+}
+
+func runCLI(name string, args []string) int {
+	return cli.Run(name, args, os.Stdin, os.Stdout, os.Stderr)
+}
+
+func runBenchmark(name string, args []string) int {
+	return benchmark.Run(name, args, os.Stdin, os.Stdout, os.Stderr)
 }
 
 func main() {
@@ -50,31 +58,23 @@ func main() {
 	os.Exit(run(os.Args))
 }
 
-// run finds the applet that argv asks for and returns the exit status.
+// run runs the command that argv asks for, and returns the exit status.
 func run(argv []string) int {
 	name := strings.TrimSuffix(filepath.Base(argv[0]), ".exe")
 	if a := appletOfLink(name); a != nil {
 		return a.run(argv[0], slices.Concat(linkOptions(a.name, argv[1:]), argv[1:]))
 	}
-	if len(argv) == 1 {
-		usage(os.Stderr)
-		return 1
+	if len(argv) > 1 {
+		if a := findApplet(argv[1]); a != nil { // a server should not carry the tree of commands in its memory
+			return a.run(argv[0]+" "+a.name, argv[2:])
+		}
+		if isVersion(argv[1]) {
+			printVersion("Sigrun")
+			return 0
+		}
 	}
-
-	word := argv[1]
-	if a := findApplet(word); a != nil {
-		return a.run(argv[0]+" "+word, argv[2:])
-	}
-	switch {
-	case isVersion(word):
-		printVersion("Sigrun")
-		return 0
-	case isHelp(word), word == "help":
-		return runHelp(argv[0], argv[2:])
-	}
-	fmt.Fprintf(os.Stderr, "%s: unknown command %q.%s\n", name, word, suggest(word, appletNames()))
-	usage(os.Stderr)
-	return 1
+	env := &cmdline.Env{In: os.Stdin, Out: report.New(os.Stdout, os.Stderr), Getenv: os.Getenv, Context: untilSignal}
+	return env.Execute(commandTree(env), argv[1:])
 }
 
 // linkOptions returns the options that an applet gets under the name of a Valkey or Redis program. The probes of other
@@ -104,26 +104,6 @@ func findApplet(name string) *applet {
 		}
 	}
 	return nil
-}
-
-func usage(w io.Writer) {
-	fmt.Fprintln(w, "Usage: sigrun APPLET ...")
-	fmt.Fprintln(w, "\nSigrun is an in-memory database for Valkey and Redis clients.\n\nApplets:")
-	for _, a := range applets {
-		fmt.Fprintf(w, "  %-12s  %s\n", a.name, a.summary)
-	}
-	fmt.Fprint(w, topicsUsage)
-}
-
-// reportUsage handles an error from parsing the options of command, and returns the exit status. For flag.ErrHelp it
-// prints help and returns 0. Any other error is the user's mistake, and gives mistakeStatus.
-func reportUsage(command, help string, err error, mistakeStatus int) int {
-	if errors.Is(err, flag.ErrHelp) {
-		fmt.Print(help)
-		return 0
-	}
-	fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", command, err)
-	return mistakeStatus
 }
 
 func isVersion(arg string) bool { return arg == "-v" || arg == "--version" }

@@ -1,32 +1,26 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/report"
 )
 
-// How long a tool reads a file before its first report of progress, and between later ones.
-const (
-	firstProgress = 3 * time.Second
-	nextProgress  = 2 * time.Second
-)
-
-// progressFS is a file system that reports to out how far a file has been read, if that takes long.
+// progressFS is a file system that shows how far a file has been read, if that takes long.
 type progressFS struct {
 	vfs.FS
-	out io.Writer
+	out report.Printer
 }
 
-// filesWithProgress returns the machine's files. Progress goes to standard error, because programs read
-// standard output.
-func filesWithProgress() vfs.FS { return progressFS{vfs.OS(""), os.Stderr} }
+// filesWithProgress returns the machine's files. The checks print their lines without the printer, so it draws no bar
+// between them.
+func filesWithProgress() vfs.FS {
+	return progressFS{vfs.OS(""), report.Printer{Err: os.Stderr, Clock: clock.Real}}
+}
 
 // OpenFile implements vfs.FS.
 func (w progressFS) OpenFile(path string, flag vfs.Flag, perm fs.FileMode) (vfs.File, error) {
@@ -34,35 +28,22 @@ func (w progressFS) OpenFile(path string, flag vfs.Flag, perm fs.FileMode) (vfs.
 	if err != nil {
 		return nil, err
 	}
-	due := clock.Real.Mono().Add(firstProgress)
-	return &progressFile{File: f, w: w.out, name: filepath.Base(path), due: due}, nil
+	size, _ := f.Size() // 0 stands for an unknown size
+	return &progressFile{File: f, meter: w.out.Meter(filepath.Base(path), report.Bytes, size), size: size}, nil
 }
 
 type progressFile struct {
 	vfs.File
-	w    io.Writer
-	name string
-	read int64      // bytes
-	due  clock.Mono // of the next report
+	meter      *report.Meter
+	read, size int64
 }
 
 // Read implements io.Reader.
 func (f *progressFile) Read(p []byte) (int, error) {
 	n, err := f.File.Read(p)
 	f.read += int64(n)
-	if now := clock.Real.Mono(); now >= f.due {
-		f.due = now.Add(nextProgress)
-		f.report()
-	}
+	f.meter.Set(report.Progress{Bytes: f.read, TotalBytes: f.size})
 	return n, err
-}
-
-func (f *progressFile) report() {
-	size, err := f.Size()
-	if err != nil || size <= 0 {
-		return
-	}
-	fmt.Fprintf(f.w, "%s: %d of %d bytes read, %d%%\n", f.name, f.read, size, f.read*100/size)
 }
 
 // Seek implements io.Seeker.

@@ -25,6 +25,7 @@ import (
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/cmdline"
 )
 
 // runServer serves until it is told to stop.
@@ -38,7 +39,7 @@ func runServer(name string, args []string) int {
 			fmt.Printf(sentinelUsage, name)
 			return 0
 		case isHelp(args[0]):
-			fmt.Printf(serverUsage, name, manual().Flags(commonSettings))
+			fmt.Printf(serverUsage, name, manual().Flags(commonSettings), cmdline.Indent(settingTopics))
 			return 0
 		case args[0] == "--check-system":
 			return 0 // nothing about the system would harm this server: it never forks

@@ -34,8 +34,8 @@ func TestFailuresReachTheTerminal(t *testing.T) {
 			}
 		}
 	}
-	if _, got, status := sigrun.run(t, "", "foo"); status != 1 || !strings.Contains(got, `unknown command "foo"`) {
-		t.Errorf("sigrun foo: got status %d and %q, want 1 and unknown command", status, got)
+	if _, got, status := sigrun.run(t, "", "foo"); status != 2 || !strings.Contains(got, "no such command") {
+		t.Errorf("sigrun foo: got status %d and %q, want 2 and no such command", status, got)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"os"
 	"os/signal"
 	"syscall"
@@ -48,4 +49,17 @@ func (p *process) stopOnSignal(s *server.Server) {
 			Failover: bits&config.ShutdownFailover != 0,
 		})
 	}
+}
+
+// untilSignal returns the context of a tool. The first Ctrl-C or SIGTERM lets it end a pause and clean up, and the
+// second ends the process. A closed terminal or pipe never does that, because a cutover may be under way.
+func untilSignal() context.Context {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // children would inherit signal.Ignore
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	if signal.Ignored(syscall.SIGHUP) { // as under nohup
+		return ctx
+	}
+	untilHangUp, _ := signal.NotifyContext(ctx, syscall.SIGHUP)
+	return untilHangUp
 }

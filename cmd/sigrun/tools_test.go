@@ -14,10 +14,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/report"
 )
 
 // tool is a binary under the name of one of its tools.
@@ -202,18 +205,19 @@ func TestUsageAndVersions(t *testing.T) {
 		status int
 		text   string
 	}{
-		{"", 1, "Usage: sigrun APPLET"},
-		{"--help", 0, "Usage: sigrun APPLET"},
+		{"", 2, "server, cli"},
+		{"--help", 0, "Usage: sigrun COMMAND"},
 		{"-v", 0, "Sigrun v=9.1."},
 		{"server --version", 0, "Valkey server v=9.1."},
 		{"sentinel -h", 0, "sentinel FILE [--name value]"},
 		{"cli --version", 0, "valkey-cli 9.1."},
 		{"benchmark --version", 0, "valkey-benchmark 9.1."},
-		{"cluster --help", 0, "cluster up [OPTION]"},
-		{"quorum --help", 0, "quorum up [OPTION]"},
-		{"quorum --help", 0, "quorum export DIR FILE"},
-		{"quorum down", 1, "expected up, shards, check"},
-		{"cluster down", 1, "the only subcommand"},
+		{"cluster up --help", 0, "cluster up [OPTION]"},
+		{"quorum up --help", 0, "quorum up [OPTION]"},
+		{"quorum export -h", 0, "quorum export DIR FILE"},
+		{"quorum down", 2, "up, shards, check"},
+		{"cluster down", 2, "Choose from up"},
+		{"cluster up now", 2, "unexpected argument"},
 		{"check-rdb -v", 0, "valkey-check-rdb v=9.1."},
 		{"check-rdb f --biggest -1", 1, "Usage:"},
 		{"check-aof -v", 0, "valkey-check-aof v=9.1."},
@@ -221,7 +225,7 @@ func TestUsageAndVersions(t *testing.T) {
 		{"check-aof --truncate-to-timestamp soon f", 1, "Invalid timestamp"},
 		{"entrypoint no-such-program", 127, "no-such-program"},
 		{"migrate --help", 0, "SOURCE TARGET"},
-		{"migrate a", exitTrouble, "expected two URLs"},
+		{"migrate a", 2, "expected two URLs"},
 	} {
 		sigrun.expect(t, "", c.args, c.status, c.text)
 	}
@@ -258,16 +262,16 @@ func TestCheckAOF(t *testing.T) {
 // TestProgress checks that a file reports how far it has been read, but only when a report is due.
 func TestProgress(t *testing.T) {
 	var out strings.Builder
-	fs := vfs.NewMem()
+	fs, now := vfs.NewMem(), clock.NewManual(0)
 	f, err := vfs.Create(fs, "dump.rdb", 0o600)
 	testkit.NoError(t, err)
 	_, err = f.Write(make([]byte, 400))
 	testkit.NoError(t, err)
-	in, err := vfs.Open(progressFS{fs, &out}, "dump.rdb")
+	in, err := vfs.Open(progressFS{fs, report.Printer{Err: &out, Clock: now}}, "dump.rdb")
 	testkit.NoError(t, err)
 	read := func(due bool) {
 		if due {
-			in.(*progressFile).due = 0
+			now.Advance(2 * time.Second)
 		}
 		_, err := in.Read(make([]byte, 100))
 		testkit.NoError(t, err)
@@ -275,7 +279,7 @@ func TestProgress(t *testing.T) {
 	read(false)
 	read(true)
 	read(false)
-	if want := "dump.rdb: 200 of 400 bytes read, 50%\n"; out.String() != want {
+	if want := "dump.rdb: 200 B of 400 B, 100 B/s, 2s left\n"; out.String() != want {
 		t.Errorf("progress output = %q, want %q", out.String(), want)
 	}
 }

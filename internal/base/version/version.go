@@ -4,6 +4,7 @@
 package version
 
 import (
+	"runtime/debug"
 	"strconv"
 	"strings"
 )
@@ -18,6 +19,22 @@ const (
 	// Sigrun is Sigrun's own version.
 	Sigrun = "0.1.0"
 )
+
+// Commit returns the commit that the program was built from, with "-dirty" if files had changed, or "unknown".
+func Commit() string {
+	commit, suffix := "unknown", ""
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			switch {
+			case setting.Key == "vcs.revision":
+				commit = setting.Value
+			case setting.Key == "vcs.modified" && setting.Value == "true":
+				suffix = "-dirty"
+			}
+		}
+	}
+	return commit + suffix
+}
 
 // Number returns a version such as 9.1.2 as 0x090102. ok is false unless it consists of three numbers below 256.
 func Number(version string) (n int, ok bool) {

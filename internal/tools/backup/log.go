@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -36,25 +35,36 @@ func (f Filter) isLate(time int64) bool { return !f.Until.IsZero() && time >= f.
 
 const logHeader = "TIME                      POSITION              DB  COMMAND AND KEYS"
 
+// logLine is an effect in the output.
+type logLine struct {
+	Time     string   `json:"time"` // "-" after the last timestamp
+	Position string   `json:"position"`
+	DB       int      `json:"db"`
+	Command  string   `json:"command"`
+	Keys     []string `json:"keys"` // in quotes and with escapes unless they are plain, because JSON has no bytes
+}
+
 // logPrinter prints effects. Each gets the time of the next timestamp, so a restore until that time leaves it out.
 type logPrinter struct {
 	Filter
-	out   *bufio.Writer
-	specs map[string]*command.Spec
-	names []string // names under which Command is archived; nil for all
+	out    report.Printer // writes to buffer
+	buffer *bufio.Writer
+	specs  map[string]*command.Spec
+	names  []string // names under which Command is archived; nil for all
 
 	reached replstream.Position // how far the stream has been read
-	lines   []string            // output lines waiting for the next timestamp
+	lines   []logLine           // waiting for the next timestamp
 	printed int
 	// A key filter hides FLUSHALL, FLUSHDB and SWAPDB. pendingFlushes counts the hidden commands that await a
 	// timestamp, and flushes those found to be in the time range.
 	pendingFlushes, flushes int
 }
 
-// Log prints a line for each effect in the archive that the filter selects, and then says on Out.Err what it has
+// Log prints a line for each effect in the archive that the filter selects, and then says what it has
 // searched. It goes on after a gap or a damaged segment, and then fails in the end.
 func (s Selection) Log(ctx context.Context, filter Filter) (err error) {
-	p := &logPrinter{Filter: filter, out: bufio.NewWriter(s.Out.Out), specs: builtin.CommandsByName()}
+	p := &logPrinter{Filter: filter, out: s.Out, buffer: bufio.NewWriter(s.Out.Out), specs: builtin.CommandsByName()}
+	p.out.Out = p.buffer
 	if words := strings.Fields(strings.ToUpper(filter.Command)); len(words) > 0 {
 		if p.names, err = effectsOf(strings.Join(words, " "), p.specs); err != nil {
 			return err
@@ -69,7 +79,9 @@ func (s Selection) Log(ctx context.Context, filter Filter) (err error) {
 		return err
 	}
 
-	fmt.Fprintln(p.out, logHeader)
+	if !s.Out.JSON {
+		p.out.Say(logHeader)
+	}
 	reach, problems := h.coverage(filter)
 	for _, stream := range h.streams {
 		err := p.printStream(ctx, stream)
@@ -78,24 +90,24 @@ func (s Selection) Log(ctx context.Context, filter Filter) (err error) {
 		}
 		problems = errors.Join(problems, err)
 	}
-	problems = errors.Join(problems, p.out.Flush())
-	p.explainFilter(s.Out.Err)
-	fmt.Fprintf(s.Out.Err, "Matching writes: %d. %s.\n", p.printed, reach)
+	problems = errors.Join(problems, p.buffer.Flush())
+	p.explainFilter(s.Out)
+	s.Out.Note("Matching writes: %d. %s.", p.printed, reach)
 	return problems
 }
 
 // explainFilter says why the lines may not be those that the user expects.
-func (p *logPrinter) explainFilter(to io.Writer) {
+func (p *logPrinter) explainFilter(to report.Printer) {
 	if len(p.names) > 1 {
-		fmt.Fprintf(to, "Note: the archive may have %s as %s, so the search included those.\n",
+		to.Note("Note: the archive may have %s as %s, so the search included those.",
 			p.names[0], strings.Join(p.names[1:], " or "))
 	}
 	if len(p.names) > 1 || len(p.names) == 1 && p.printed == 0 {
-		fmt.Fprintln(to, "Note: a command that has changed nothing is not archived, and one that has only deleted "+
+		to.Note("Note: a command that has changed nothing is not archived, and one that has only deleted " +
 			"its key may appear as DEL or UNLINK.")
 	}
 	if p.flushes > 0 {
-		fmt.Fprintf(to, "Note: --key has hidden %d of FLUSHALL, FLUSHDB and SWAPDB, which name no keys.\n", p.flushes)
+		to.Note("Note: --key has hidden %d of FLUSHALL, FLUSHDB and SWAPDB, which name no keys.", p.flushes)
 	}
 }
 
@@ -130,7 +142,7 @@ func (p *logPrinter) printStream(ctx context.Context, stream *archive.Stream) (p
 		if errors.Is(err, archive.ErrDamaged) {
 			problems, err = errors.Join(problems, err), nil
 		}
-		return errors.Join(err, p.out.Flush())
+		return errors.Join(err, p.buffer.Flush())
 	})
 	p.print("-", last == 0 || p.admits(last)) // the lines after the last timestamp
 	return errors.Join(problems, err)
@@ -157,7 +169,8 @@ func (p *logPrinter) visitEffect(e *replstream.Entry) {
 	}
 	matches := func(key []byte) bool { return glob.Match([]byte(p.Key), key) }
 	if p.Key == "" || slices.ContainsFunc(keys, matches) {
-		p.lines = append(p.lines, fmt.Sprintf("%-20s  %-2d  %s%s", e.Position, e.DB, name, formatKeys(keys)))
+		line := logLine{Position: e.Position.String(), DB: e.DB, Command: name, Keys: quoteKeys(keys)}
+		p.lines = append(p.lines, line)
 	} else if slices.Contains(databaseCommands, name) {
 		p.pendingFlushes++
 	}
@@ -167,7 +180,9 @@ func (p *logPrinter) visitEffect(e *replstream.Entry) {
 func (p *logPrinter) print(time string, wanted bool) {
 	if wanted {
 		for _, line := range p.lines {
-			fmt.Fprintf(p.out, "%-24s  %s\n", time, line)
+			line.Time = time
+			command := strings.Join(append([]string{line.Command}, line.Keys...), " ")
+			p.out.Result("write", line, "%-24s  %-20s  %-2d  %s", time, line.Position, line.DB, command)
 		}
 		p.printed += len(p.lines)
 		p.flushes += p.pendingFlushes
@@ -182,7 +197,7 @@ func (p *logPrinter) describe(args [][]byte) (name string, keys [][]byte) {
 		spec = command.Select(spec, args)
 	}
 	if spec == nil || !spec.ArityOK(len(args)) {
-		return string(appendWord(nil, bytes.ToUpper(args[0]))), nil
+		return plainOrQuoted(bytes.ToUpper(args[0])), nil
 	}
 	positions, _ := spec.AppendKeys(args, nil) // an error means that there are no keys
 	for _, at := range positions {
@@ -191,18 +206,19 @@ func (p *logPrinter) describe(args [][]byte) (name string, keys [][]byte) {
 	return displayName(spec), keys
 }
 
-func formatKeys(keys [][]byte) (text []byte) {
-	for _, key := range keys {
-		text = appendWord(append(text, ' '), key)
+func quoteKeys(keys [][]byte) []string {
+	words := make([]string, len(keys))
+	for i, key := range keys {
+		words[i] = plainOrQuoted(key)
 	}
-	return text
+	return words
 }
 
-// appendWord quotes a word as the cli does, unless it is plain.
-func appendWord(dst, word []byte) []byte {
+// plainOrQuoted quotes a word as the cli does, unless it is plain.
+func plainOrQuoted(word []byte) string {
 	isSpecial := func(r rune) bool { return r <= ' ' || r > '~' || r == '"' }
 	if len(word) == 0 || bytes.ContainsFunc(word, isSpecial) {
-		return resp.AppendQuoted(dst, word)
+		word = resp.AppendQuoted(nil, word)
 	}
-	return append(dst, word...)
+	return string(word)
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
@@ -184,35 +183,18 @@ func (b *bulkRun) confirm(question string) error {
 func (b *bulkRun) pass(verb string, run bulkPass) (bulk.Report, error) {
 	ctx, stop := modes.Interruptible()
 	defer stop()
-	stderr := b.program.session.ErrOut
-	layout, period := "%s\n", 10*time.Second
-	if isTerminal(stderr) {
-		const eraseLine = "\r\x1b[K"
-		layout, period = eraseLine+"%s. Press Ctrl-C to stop.", 200*time.Millisecond
-		defer fmt.Fprint(stderr, eraseLine)
-	}
-	ticks := clock.NewTicker(period)
-	defer ticks.Stop()
+	out := report.New(b.out, b.program.session.ErrOut)
+	defer out.Clear()
+	meter := out.Meter(verb, report.Keys, b.total)
 
 	job := b.job
 	job.Progress = func() {
-		select {
-		case <-ticks.C:
-			fmt.Fprintf(stderr, layout, b.describeProgress(verb, job.Report.Done.Keys))
-		default:
-		}
+		meter.Set(report.Progress{Keys: job.Report.Done.Keys, TotalKeys: b.total})
 		clock.Sleep(b.program.interval)
 	}
 	err := run(&job, ctx)
 	b.layout = job.Layout
 	return job.Report, explainInterrupt(err)
-}
-
-func (b *bulkRun) describeProgress(verb string, done int64) string {
-	if b.total == 0 {
-		return fmt.Sprintf("%s %s so far", verb, report.Keys(done))
-	}
-	return fmt.Sprintf("%s %s (%d%%)", verb, report.Keys(done), min(100*done/b.total, 100))
 }
 
 func explainInterrupt(err error) error {

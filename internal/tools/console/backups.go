@@ -1,30 +1,20 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
 
 	"sigrun/internal/tools/backup"
-	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/gateway"
 	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/report"
 )
 
 // This file has the endpoints of the Backups screen. None of them accepts a location or a node, returns the data in a
-// backup, or deletes one.
-
-// The same defaults as in sigrun backup.
-const (
-	backupTimeout  = time.Minute
-	backupMaxPause = 3 * time.Second
-)
+// backup, or deletes one. A task outlasts its request, but not the session.
 
 // forBackupUsers limits an endpoint to users who could take a backup without the console. The console reaches the
 // store with its own permissions, so no ACL rule would apply otherwise.
@@ -45,35 +35,23 @@ func (c *Console) forBackupUsers(next endpoint) endpoint {
 	}
 }
 
-// backupRow describes one backup. Without a readable manifest, it has only ID, Time, Age and Problem.
+// backupRow is a line of "sigrun backup list --json", with what only the console knows.
 type backupRow struct {
-	ID      string `json:"id"`
-	Name    string `json:"name"` // the source's name
-	Time    int64  `json:"time"` // Unix seconds
-	Age     int64  `json:"age"`  // seconds
-	Keys    int64  `json:"keys"`
-	Size    int64  `json:"size"`    // bytes, compressed
-	Problem string `json:"problem"` // why it cannot be restored, or ""
-
-	FailedVerification bool `json:"failedVerification"`
+	backup.Row
+	Age                int64 `json:"age"` // seconds
+	FailedVerification bool  `json:"failedVerification"`
 }
 
 // listBackups returns the backups, the newest first, and the arguments that sigrun restore needs.
 func (c *Console) listBackups(r *request, _ struct{}) (any, error) {
-	all, err := archive.List(r.ctx, archive.Store{Store: c.Backups})
+	all, err := backup.Rows(r.ctx, *c.Backups)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(all, func(a, b *archive.Backup) int { return b.Time.Compare(a.Time) })
 	rows := []backupRow{}
-	for _, b := range archive.Whole(all) {
-		row := backupRow{ID: b.ID, Name: b.Name, Time: b.Time.Unix(), Keys: b.Total().Keys, Size: b.Total().Size}
-		row.Age = max(c.Clock.Wall().Unix()-row.Time, 0)
-		_, row.FailedVerification = c.badBackups.Load(b.ID)
-		if b.Problem != nil {
-			row.Problem = b.Problem.Error()
-		}
-		rows = append(rows, row)
+	for _, b := range all {
+		_, failed := c.badBackups.Load(b.ID)
+		rows = append(rows, backupRow{b, max(c.Clock.Wall().Unix()-b.Time, 0), failed})
 	}
 	return map[string]any{
 		"store": c.Backups.String(), "name": c.BackupName, "url": c.serverURL(r.session.User), "backups": rows,
@@ -98,45 +76,34 @@ func (c *Console) takeBackup(r *request, _ struct{}) (any, error) {
 	if err := r.caller("").CheckUnlocked("A backup"); err != nil {
 		return nil, err
 	}
-	source := deployment.Seed{Endpoint: r.session.gateway.SeedEndpoint(), Timeout: backupTimeout}
-	return nil, c.startBackupTask(r.session, "Backup", func(ctx context.Context, out report.Printer) error {
-		job := backup.Job{Source: source, Name: c.BackupName, MaxPause: backupMaxPause, Out: out}
-		job.Store = archive.Store{Store: c.Backups}
-		return job.Run(ctx)
-	})
+	job := backup.Job{Store: *c.Backups, Name: c.BackupName, MaxPause: backup.DefaultMaxPause}
+	job.Source = deployment.Seed{Endpoint: r.session.gateway.SeedEndpoint(), Timeout: backup.DefaultTimeout}
+	job.Out = c.backupTask.printer(c.Clock)
+	return nil, c.backupTask.start("Backup", func() error { return job.Run(r.session.ctx) })
 }
 
 // verifyBackup starts to compare a backup's files with their checksums. Unlike sigrun backup verify, it does not load
 // the data: the console often runs beside the server, and a second copy could exhaust that machine's memory.
 func (c *Console) verifyBackup(r *request, in struct{ ID string }) (any, error) {
-	all, err := archive.List(r.ctx, archive.Store{Store: c.Backups})
+	all, err := backup.Rows(r.ctx, *c.Backups)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(b *archive.Backup) bool { return b.ID == in.ID })
-	if i < 0 {
+	if !slices.ContainsFunc(all, func(b backup.Row) bool { return b.ID == in.ID }) {
 		return nil, errors.New("there is no backup with this ID")
 	}
-	b := all[i]
-	title := "Verification of " + b.ID
-	return nil, c.startBackupTask(r.session, title, func(ctx context.Context, out report.Printer) error {
-		if err := b.Check(ctx, out.Meter("Reading", report.Bytes, b.Total().Size)); err != nil {
+	ctx, chosen := r.session.ctx, backup.Selection{Store: *c.Backups, ID: in.ID, Out: c.backupTask.printer(c.Clock)}
+	return nil, c.backupTask.start("Verification of "+in.ID, func() error {
+		if err := chosen.CheckFiles(ctx); err != nil {
 			if ctx.Err() == nil {
-				c.badBackups.Store(b.ID, nil)
+				c.badBackups.Store(in.ID, nil)
 			}
 			return err
 		}
-		c.badBackups.Delete(b.ID)
-		out.Say("All files match their checksums.")
+		c.badBackups.Delete(in.ID)
+		chosen.Out.Say("All files match their checksums.")
 		return nil
 	})
-}
-
-// startBackupTask runs work in the background. It outlasts the request, but not the session.
-func (c *Console) startBackupTask(s *session, title string, work func(context.Context, report.Printer) error) error {
-	task := &c.backupTask
-	out := report.Printer{Out: task, Err: task, Clock: c.Clock}
-	return task.start(title, func() error { return work(s.ctx, out) })
 }
 
 func (c *Console) backupStatus(*request, struct{}) (any, error) { return c.backupTask.current(), nil }

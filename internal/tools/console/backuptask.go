@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/shared/report"
 )
 
 // backupTask runs one backup or verification at a time, and keeps the status of the latest. It is safe for concurrent
@@ -45,7 +48,12 @@ func (t *backupTask) finish(err error) {
 	close(t.done)
 }
 
-// Write receives one line from a report.Printer.
+// printer returns where a task reports to.
+func (t *backupTask) printer(c clock.Clock) report.Printer {
+	return report.Printer{Out: t, Err: t, Clock: c}
+}
+
+// Write receives one line from the printer.
 func (t *backupTask) Write(line []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

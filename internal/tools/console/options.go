@@ -3,48 +3,20 @@ package console
 import (
 	"cmp"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
-	"path/filepath"
+
+	"github.com/spf13/cobra"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/textfile"
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/backup"
+	"sigrun/internal/tools/shared/cmdline"
 )
-
-// Usage is the help of the console. It takes the program's name.
-const Usage = `Usage: %s [OPTION]... [URL]
-
-Serves a web console for the Sigrun, Valkey or Redis at URL, which is
-redis://[user:password@]host[:port], or rediss://... for TLS. The default is
-127.0.0.1:6379. URL can be any cluster node, quorum group member or Sentinel.
-
-Sign in as an ACL user of the server, or open the one-time link that the console
-prints. The link uses the credentials that you give the console.
-
-  --listen HOST:PORT     address to listen on (127.0.0.1:8379 or the next free port)
-  --read-only            reject all changes
-  --production           mark every page as production
-  --trust-nodes          sign in to replicas and Sentinels without asking first
-  --backups STORE        list, take and verify backups in this directory or s3://bucket/prefix
-  --backup-name NAME     the source name for new backups, like --name of sigrun backup
-
-Remote access:
-  --host NAME            a host name that browsers use for the console; may be repeated
-  --https-cert FILE      serve HTTPS with this certificate
-  --https-key FILE       the certificate's private key
-  --proxy ADDRESS        address or CIDR range of a TLS-terminating proxy; may be repeated
-  --sso-header NAME      the header in which the proxy passes the user's identity
-  --sso-users FILE       maps identities to ACL users, one IDENTITY USER PASSWORD per line
-
-Connecting:
-` + client.AddressUsage + client.LoginUsage
 
 // Options configure a console.
 type Options struct {
@@ -54,8 +26,8 @@ type Options struct {
 	Production bool
 	TrustNodes bool // nodes that announce themselves get passwords without a confirmation
 
-	Backups    store.Store // nil without --backups
-	BackupName string      // see backup.Job.Name
+	Backups    *backup.Store // nil without --backups
+	BackupName string        // see backup.Job.Name
 
 	Hosts             []string // allowed host names, in addition to loopback
 	CertFile, KeyFile string
@@ -69,65 +41,44 @@ type Options struct {
 // Credentials are those of an ACL user.
 type Credentials struct{ User, Password string }
 
-// Parse reads a command line, and the files that it names. It returns flag.ErrHelp for --help.
-func Parse(args []string, getenv func(string) string) (Options, error) {
-	var o Options
-	var server client.Options
-	var backups string
-	set := o.flags(&backups)
-	server.Define(set)
-	urls, err := client.ParseAnywhere(set, args)
-	switch {
-	case len(urls) > 1:
-		err = errors.New("expected only one URL")
-	case len(urls) == 1:
-		err = server.SetURL(urls[0])
-	}
-	if err != nil {
-		return o, err
-	}
-	if o.Server, err = server.Resolve(getenv); err != nil {
-		return o, err
-	}
-	if o.Backups, err = openBackups(backups); err != nil {
-		return o, fmt.Errorf("--backups: %w", err)
-	}
-	return o, o.validate()
-}
+// Define adds the options to a command. Once they are parsed, resolve completes o with the operands and the files that
+// they name.
+func (o *Options) Define(cmd *cobra.Command, env *cmdline.Env) (resolve func(urls []string) error) {
+	set := cmd.Flags()
+	set.StringVar(&o.Listen, "listen", "", "listen on `HOST:PORT` (default: 127.0.0.1:8379 or the next free port)")
+	set.BoolVar(&o.ReadOnly, "read-only", false, "reject all changes")
+	set.BoolVar(&o.Production, "production", false, "mark every page as production")
+	set.BoolVar(&o.TrustNodes, "trust-nodes", false, "sign in to replicas and Sentinels without asking first")
+	backups := set.String("backups", "", "list, take and verify backups in `STORE`, a directory or s3://bucket/prefix")
+	set.StringVar(&o.BackupName, "backup-name", "", "the source's `NAME` in new backups, like --name of sigrun backup")
 
-// openBackups returns the store at a location, or nil for "".
-func openBackups(location string) (store.Store, error) {
-	if location == "" {
-		return nil, nil
-	}
-	s, err := store.New(location, store.S3Options{Timeout: backupTimeout})
-	if folder, ok := s.(store.Folder); ok {
-		folder.Path, err = filepath.Abs(folder.Path) // the commands that the page shows must work in any directory
-		return folder, err
-	}
-	return s, err
-}
+	cmdline.Section(cmd, "Remote access")
+	set.StringArrayVar(&o.Hosts, "host", nil, "a host `NAME` that browsers use for the console; may be repeated")
+	set.StringVar(&o.CertFile, "https-cert", "", "serve HTTPS with the certificate in this `FILE`")
+	set.StringVar(&o.KeyFile, "https-key", "", "the `FILE` with that certificate's private key")
+	set.Func("proxy", "the `ADDRESS` or CIDR range of a TLS-terminating proxy; may be repeated", o.addProxy)
+	set.StringVar(&o.SSOHeader, "sso-header", "", "the `HEADER` in which the proxy passes the user's identity")
+	set.Func("sso-users", "a `FILE` that maps identities to ACL users, as IDENTITY USER PASSWORD", o.readSSOUsers)
 
-// flags leaves the location of backups as text, because the error of a flag.Func would quote a misplaced password.
-func (o *Options) flags(backups *string) *flag.FlagSet {
-	set := flag.NewFlagSet("", flag.ContinueOnError)
-	set.SetOutput(io.Discard)
-	set.StringVar(&o.Listen, "listen", "", "")
-	set.BoolVar(&o.ReadOnly, "read-only", false, "")
-	set.BoolVar(&o.Production, "production", false, "")
-	set.BoolVar(&o.TrustNodes, "trust-nodes", false, "")
-	set.StringVar(&o.CertFile, "https-cert", "", "")
-	set.StringVar(&o.KeyFile, "https-key", "", "")
-	set.StringVar(&o.SSOHeader, "sso-header", "", "")
-	set.StringVar(&o.BackupName, "backup-name", "", "")
-	set.StringVar(backups, "backups", "", "")
-	set.Func("sso-users", "", o.readSSOUsers)
-	set.Func("proxy", "", o.addProxy)
-	set.Func("host", "", func(name string) error {
-		o.Hosts = append(o.Hosts, hostOf(name))
-		return nil
-	})
-	return set
+	var server cmdline.Server
+	cmdline.Section(cmd, "Connecting")
+	server.DefineAddress(cmd, "url")
+	server.DefineLogin(cmd, "")
+	return func(urls []string) (err error) {
+		for _, url := range urls {
+			server.AddURL(url)
+		}
+		for i, name := range o.Hosts {
+			o.Hosts[i] = hostOf(name)
+		}
+		if *backups != "" {
+			if o.Backups, err = backup.OpenStore(*backups); err != nil {
+				return fmt.Errorf("--backups: %w", err)
+			}
+		}
+		o.Server, err = server.Endpoint(env)
+		return cmp.Or(err, o.validate())
+	}
 }
 
 func (o *Options) addProxy(text string) error {

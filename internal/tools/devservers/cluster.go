@@ -2,61 +2,56 @@ package devservers
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"io"
 	"strconv"
+
+	"github.com/spf13/cobra"
 
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/tools/cli"
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
-// ClusterUsage is the help text of "sigrun cluster". It takes the name of the program.
-const ClusterUsage = `Usage: %s up [OPTION]... [-- SERVER-OPTION...]
+// ClusterCommand returns "cluster up".
+func ClusterCommand(env *cmdline.Env, launch Launcher) *cobra.Command {
+	return command(env, cmdline.Help{
+		Short:    "run a local cluster for development",
+		Long:     "Runs a cluster on 127.0.0.1 for development, until you press Ctrl-C.",
+		Examples: "sigrun cluster up --replicas 0 -- --maxmemory 100mb",
+	}, &cluster{}, launch)
+}
 
-Runs a cluster on 127.0.0.1 for development, until you press Ctrl-C.
-
-  --shards N       primaries; 3 by default
-  --replicas N     replicas for each primary; 1 by default
-  --port PORT      the first node's port, from which the others count up; 7001 by default.
-                   Or a list for all nodes: PORT[@BUS-PORT],...
-  --dir DIR        where the nodes keep their data and logs; ./sigrun-cluster by default
-  --password TEXT  require this password
-
-With the server option --metrics-port PORT, the nodes count up from that port.
-`
-
-// cluster is the Plan of "sigrun cluster up".
+// cluster is the plan of "sigrun cluster up".
 type cluster struct {
 	options
-	replicas int // for each primary
+	shards, replicas int
+	portList         string
 }
 
-// ParseCluster reads the words after "cluster". It returns [flag.ErrHelp] if they ask for [ClusterUsage].
-func ParseCluster(args []string) (Plan, error) {
-	c := &cluster{}
-	flags := flag.NewFlagSet("", flag.ContinueOnError)
-	shards := flags.Int("shards", 3, "")
-	portList := flags.String("port", "7001", "")
-	flags.IntVar(&c.replicas, "replicas", 1, "")
-	err := c.parse(flags, args, "sigrun-cluster")
-	if err != nil {
-		return nil, err
-	}
-
-	count := min(*shards, maxNodes+1) * (min(c.replicas, maxNodes) + 1) // the limits prevent an overflow
-	if *shards < 1 || c.replicas < 0 || count > maxNodes {
-		return nil, fmt.Errorf("--shards and --replicas must give 1 to %d nodes", maxNodes)
-	}
-	if c.ports, err = parsePorts("--port", *portList, count, nodesconf.BusPortOffset); err != nil {
-		return nil, err
-	}
-	return c, c.spreadMetrics()
+func (c *cluster) define(cmd *cobra.Command) {
+	set := cmd.Flags()
+	set.IntVar(&c.shards, "shards", 3, "run `N` primaries")
+	set.IntVar(&c.replicas, "replicas", 1, "give each primary `N` replicas")
+	set.StringVar(&c.portList, "port", "7001",
+		"the `PORT` from which the nodes count up, or PORT[@BUS-PORT],... for all")
+	c.options.define(cmd, "sigrun-cluster")
 }
 
-func (c *cluster) run(ctx context.Context, p *processes, out io.Writer) error {
+func (c *cluster) resolve(serverArgs []string) (err error) {
+	count := min(c.shards, maxNodes+1) * (min(c.replicas, maxNodes) + 1) // the limits prevent an overflow
+	if c.shards < 1 || c.replicas < 0 || count > maxNodes {
+		return fmt.Errorf("--shards and --replicas must give 1 to %d nodes", maxNodes)
+	}
+	if c.ports, err = parsePorts("--port", c.portList, count, nodesconf.BusPortOffset); err != nil {
+		return err
+	}
+	return c.setServerArgs(serverArgs)
+}
+
+func (c *cluster) run(ctx context.Context, p *processes, out report.Printer) error {
 	nodes := c.nodes()
-	fmt.Fprintf(out, "Starting %d node(s) in %s\n", len(nodes), c.dir)
+	out.Say("Starting %d node(s) in %s", len(nodes), c.dir)
 	if err := p.startAll(ctx, nodes, func() error { return c.form(ctx, nodes) }); err != nil {
 		return err
 	}
@@ -64,7 +59,7 @@ func (c *cluster) run(ctx context.Context, p *processes, out io.Writer) error {
 	for range nodes {
 		n := <-p.ended
 		if ctx.Err() == nil {
-			fmt.Fprintln(out, n.exitError())
+			out.Say("%v", n.exitError())
 		}
 	}
 	return nil
@@ -130,15 +125,16 @@ func create(nodes []*node, replicas int) error {
 	return cli.CreateCluster(nodes[0].endpoint, addresses, replicas)
 }
 
-func (c *cluster) announce(out io.Writer, nodes []*node) {
+func (c *cluster) announce(out report.Printer, nodes []*node) {
 	for i, n := range nodes {
 		role := "primary"
 		if n.info.IsReplica() {
 			role = "replica of " + n.info["master_port"]
 		}
-		fmt.Fprintf(out, "  %s%s  pid %d  %s\n", n.endpoint, c.metricsNote(i), n.pid(), role)
+		out.Result("server", listed{n.addr, n.pid(), role}, "  %s%s  pid %d  %s",
+			n.addr, c.metricsNote(i), n.pid(), role)
 	}
-	fmt.Fprintf(out, "The cluster is ready. Try: sigrun cli -c -p %d\n", c.ports[0].client)
-	fmt.Fprintf(out, "To see it in the browser: sigrun console -p %d\n", c.ports[0].client)
-	fmt.Fprintln(out, "Ctrl-C stops it and keeps the data.")
+	out.Say("The cluster is ready. Try: sigrun cli -c -p %d", c.ports[0].client)
+	out.Say("To see it in the browser: sigrun console -p %d", c.ports[0].client)
+	out.Say("Ctrl-C stops it and keeps the data.")
 }

@@ -3,6 +3,7 @@ package devservers
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -11,26 +12,36 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/test/harness"
 )
 
+// parse reads the words after "up" into a plan.
+func parse[P plan](p P, args ...string) (P, error) {
+	cmd := &cobra.Command{}
+	p.define(cmd)
+	if err := cmd.ParseFlags(args); err != nil {
+		return p, err
+	}
+	return p, p.resolve(cmd.Flags().Args())
+}
+
 func TestParseCluster(t *testing.T) {
 	for args, want := range map[string]string{
-		"up --shards 1":                        "[{7001 17001} {7002 17002}]",
-		"up --shards 2 --replicas 0 --port 9":  "[{9 10009} {10 10010}]",
-		"up --shards 1 --port 1@2,5":           "[{1 2} {5 10005}]",
-		"up --port 1,2":                        "lists 2 ports for 6 nodes",
-		"up --port 55535":                      "must be from 1 to 65535",
-		"up --port x":                          "must be from 1 to 65535",
-		"up --shards 51":                       "1 to 100 nodes",
-		"up --shards 1073741824 --replicas 15": "1 to 100 nodes",
-		"up -- --metrics-port 65535":           "must be from 1 to 65535",
-		"up now":                               "unexpected argument",
-		"down":                                 "the only subcommand",
-		"--help":                               "help requested",
+		"--shards 1":                        "[{7001 17001} {7002 17002}]",
+		"--shards 2 --replicas 0 --port 9":  "[{9 10009} {10 10010}]",
+		"--shards 1 --port 1@2,5":           "[{1 2} {5 10005}]",
+		"--port 1,2":                        "lists 2 ports for 6 nodes",
+		"--port 55535":                      "must be from 1 to 65535",
+		"--port x":                          "must be from 1 to 65535",
+		"--shards 51":                       "1 to 100 nodes",
+		"--shards 1073741824 --replicas 15": "1 to 100 nodes",
+		"-- --metrics-port 65535":           "must be from 1 to 65535",
 	} {
-		plan, err := ParseCluster(strings.Fields(args))
+		plan, err := parse(&cluster{}, strings.Fields(args)...)
 		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want it to contain %q", args, got, want)
 		}
@@ -39,13 +50,13 @@ func TestParseCluster(t *testing.T) {
 
 func TestEachNodeHasItsOwnMetricsPort(t *testing.T) {
 	t.Setenv("SIGRUN_METRICS_PORT", "8000")
-	c, err := ParseCluster(strings.Fields("up -- --metrics-port 9000 --hz 5"))
+	c, err := parse(&cluster{}, "--", "--metrics-port", "9000", "--hz", "5")
 	testkit.NoError(t, err)
-	g, err := ParseQuorum([]string{"up", "--dir", t.TempDir()})
+	g, err := parse(&quorumPlan{}, "--dir", t.TempDir())
 	testkit.NoError(t, err)
-	members, err := g.(*quorumPlan).groups()[0].members("secret")
+	members, err := g.groups()[0].members("secret")
 	testkit.NoError(t, err)
-	for first, nodes := range map[int][]*node{9000: c.(*cluster).nodes(), 8000: members} {
+	for first, nodes := range map[int][]*node{9000: c.nodes(), 8000: members} {
 		for i, n := range nodes {
 			if !strings.HasSuffix(strings.Join(n.args, " "), fmt.Sprint("--metrics-port ", first+i)) {
 				t.Errorf("node %d gets %q, want --metrics-port %d last", i, n.args, first+i)
@@ -54,7 +65,7 @@ func TestEachNodeHasItsOwnMetricsPort(t *testing.T) {
 	}
 }
 
-// onReady is the output of Up. It calls its function once the cluster is ready.
+// onReady is the output of a run. It calls its function once the cluster is ready.
 type onReady func()
 
 func (f onReady) Write(p []byte) (int, error) {
@@ -77,17 +88,16 @@ func launcher(t *testing.T) Launcher {
 func up(t *testing.T, args []string, use func()) error {
 	t.Helper()
 	longTimeouts := strings.Fields("--cluster-node-timeout 600000 --cluster-ping-interval 100")
-	plan, err := ParseCluster(append([]string{"up"}, args...))
+	c, err := parse(&cluster{}, args...)
 	testkit.NoError(t, err)
-	c := plan.(*cluster)
 	c.serverArgs = append(c.serverArgs, longTimeouts...)
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	return Up(ctx, plan, launcher(t), onReady(func() {
+	return runPlan(ctx, c, launcher(t), report.New(onReady(func() {
 		use()
 		stop()
-	}))
+	}), io.Discard))
 }
 
 func TestUpKeepsTheClusterAndItsData(t *testing.T) {

@@ -4,23 +4,56 @@ package devservers
 
 import (
 	"context"
-	"io"
 	"os/exec"
+	"runtime"
+	"strings"
 	"sync"
+
+	"github.com/spf13/cobra"
+
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Launcher prepares the process of a server. The server must shut down when ctx ends.
 type Launcher func(ctx context.Context, args []string) *exec.Cmd
 
-// Plan is a parsed command line.
-type Plan interface {
+// plan is the command line of one of the two commands.
+type plan interface {
+	define(cmd *cobra.Command)
+	// resolve completes the plan once the options are parsed.
+	resolve(serverArgs []string) error
 	// run starts all processes on its own goroutine.
-	run(ctx context.Context, p *processes, out io.Writer) error
+	run(ctx context.Context, p *processes, out report.Printer) error
 }
 
-// Up starts the servers, and joins them unless an earlier run in the same directory has. It returns when ctx ends or no
-// server is left. Each process starts on the caller's goroutine, and none outlives the call.
-func Up(ctx context.Context, plan Plan, launch Launcher, out io.Writer) error {
+func command(env *cmdline.Env, help cmdline.Help, plan plan, launch Launcher) *cobra.Command {
+	help.Use = "up [OPTION]... [-- SERVER-OPTION...]"
+	help.Long += "\nWith the server option --metrics-port PORT, the servers count up from that port."
+	cmd := env.Command(help, func(serverArgs []string) error {
+		if len(serverArgs) > 0 && !strings.HasPrefix(serverArgs[0], "--") {
+			return cmdline.Usage("unexpected argument; settings follow --, as in -- --maxmemory 1gb")
+		}
+		if err := plan.resolve(serverArgs); err != nil {
+			return cmdline.Usage("%w", err)
+		}
+		runtime.LockOSThread() // a server may be set to end with the thread that has started it
+		return runPlan(env.Context(), plan, launch, env.Out)
+	})
+	plan.define(cmd)
+	return cmd
+}
+
+// listed is a server in the output.
+type listed struct {
+	Address string `json:"address"`
+	PID     int    `json:"pid"`
+	Role    string `json:"role"`
+}
+
+// runPlan starts the servers, and joins them unless an earlier run in the same directory has. It returns when ctx ends
+// or no server is left. Each process starts on the caller's goroutine, and none outlives the call.
+func runPlan(ctx context.Context, plan plan, launch Launcher, out report.Printer) error {
 	p := &processes{launch: launch, ended: make(chan *node, maxNodes)}
 	defer p.running.Wait()
 	ctx, stop := context.WithCancel(ctx)

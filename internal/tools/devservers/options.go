@@ -1,14 +1,13 @@
 package devservers
 
 import (
-	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"strconv"
 	"strings"
+
+	"github.com/spf13/cobra"
 )
 
 // maxNodes keeps a slip of the finger from filling the machine with processes.
@@ -25,33 +24,16 @@ type options struct {
 // ports holds a node's client port and its node-to-node port.
 type ports struct{ client, peer int }
 
-// parse reads "up", the options, and those for the servers. It adds --dir and --password to flags.
-func (o *options) parse(flags *flag.FlagSet, args []string, defaultDir string) error {
-	flags.SetOutput(io.Discard)
-	flags.StringVar(&o.dir, "dir", defaultDir, "")
-	flags.StringVar(&o.password, "password", "", "")
-
-	up := len(args) > 0 && args[0] == "up"
-	if up {
-		args = args[1:]
-	}
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	o.serverArgs = flags.Args()
-
-	switch {
-	case !up:
-		return errors.New(`the only subcommand is "up"`)
-	case flags.NArg() > 0 && !strings.HasPrefix(flags.Arg(0), "--"):
-		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
-	}
-	return nil
+// define adds the options that both commands have.
+func (o *options) define(cmd *cobra.Command, defaultDir string) {
+	cmd.Flags().StringVar(&o.dir, "dir", defaultDir, "keep the data and the logs in this `DIR`")
+	cmd.Flags().StringVar(&o.password, "password", "", "require this `PASSWORD`")
 }
 
-// spreadMetrics gives each node a metrics port of its own, if the servers' options or the environment ask for one.
-// The nodes count up from that port.
-func (o *options) spreadMetrics() (err error) {
+// setServerArgs takes the options for the servers. If those or the environment ask for a metrics port, the nodes count
+// up from that port.
+func (o *options) setServerArgs(args []string) (err error) {
+	o.serverArgs = args
 	first := os.Getenv("SIGRUN_METRICS_PORT")
 	for i := 1; i < len(o.serverArgs); i++ {
 		if strings.EqualFold(o.serverArgs[i-1], metricsOption) {

@@ -1,7 +1,6 @@
 package devservers
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -9,27 +8,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/cmdline"
 )
 
-// QuorumUsage is the help text of "sigrun quorum". It takes the name of the program.
-const QuorumUsage = `Usage: %[1]s up [OPTION]... [-- SERVER-OPTION...]
-
-Runs a quorum group of three members on 127.0.0.1 for development, until you press Ctrl-C.
-
-  --shards N         run N groups, joined into a cluster. A later run with another N adds or drains shards.
-                     This also turns the data of a single group into a cluster, for good.
-  --spare N          with --shards, run N more groups without data, to add while the cluster runs
-  --port PORT        the first member's port, from which the others count up; 7101 by default.
-                     Or a list for all members: PORT[@QUORUM-PORT],...
-  --local-port PORT  the first member's quorum-local-port, or a list; 7201 by default
-  --dir DIR          where the members keep their secret, data and logs; ./sigrun-quorum by default
-  --password TEXT    require this password
-  --restart 3s       delay before restarting a member that has exited
-
-With the server option --metrics-port PORT, the members count up from that port.
-`
+// QuorumCommand returns "quorum up".
+func QuorumCommand(env *cmdline.Env, launch Launcher) *cobra.Command {
+	return command(env, cmdline.Help{
+		Short: "run a local group, or a cluster of groups, for development",
+		Long: `Runs a quorum group of three members on 127.0.0.1 for development, until you press Ctrl-C.
+A later run with other --shards adds or drains shards. It also turns a single group into a cluster, for good.`,
+		Examples: "sigrun quorum up\nsigrun quorum up --shards 2 --spare 1 -- --maxmemory 100mb",
+	}, &quorumPlan{}, launch)
+}
 
 const (
 	groupSize = 3
@@ -45,12 +39,15 @@ const (
 	leaderFile  = "leader.pid"
 )
 
-// quorumPlan is the Plan of "sigrun quorum up". Its ports are those of all groups.
+// quorumPlan is the plan of "sigrun quorum up". Its ports are those of all groups.
 type quorumPlan struct {
 	options
 	localPorts []ports
 	restart    time.Duration
 	shards     int // how many of the groups form a cluster; 0 for a single group
+	spare      int
+
+	portList, localPortList string
 }
 
 // group is the part of a quorumPlan for one group, with that group's ports and directory.
@@ -59,29 +56,29 @@ type group struct {
 	name string // capitalized for messages, such as "Group 2"
 }
 
-// ParseQuorum reads the words after "quorum". It returns [flag.ErrHelp] if they ask for [QuorumUsage].
-func ParseQuorum(args []string) (Plan, error) {
-	q := &quorumPlan{}
-	flags := flag.NewFlagSet("", flag.ContinueOnError)
-	portList := flags.String("port", "7101", "")
-	localPortList := flags.String("local-port", "7201", "")
-	flags.DurationVar(&q.restart, "restart", 3*time.Second, "")
-	flags.IntVar(&q.shards, "shards", 0, "")
-	spare := flags.Int("spare", 0, "")
-	if err := q.parse(flags, args, "sigrun-quorum"); err != nil {
-		return nil, err
-	}
-	groups, err := q.countGroups(*spare)
+func (q *quorumPlan) define(cmd *cobra.Command) {
+	set := cmd.Flags()
+	set.IntVar(&q.shards, "shards", 0, "run `N` groups, joined into a cluster")
+	set.IntVar(&q.spare, "spare", 0, "with --shards, run `N` more groups without data, to add while the cluster runs")
+	set.StringVar(&q.portList, "port", "7101",
+		"the `PORT` from which the members count up, or PORT[@QUORUM-PORT],... for all")
+	set.StringVar(&q.localPortList, "local-port", "7201", "the same for each member's quorum-local-port, as `PORT`")
+	set.DurationVar(&q.restart, "restart", 3*time.Second, "restart a member that has exited after this `DURATION`")
+	q.options.define(cmd, "sigrun-quorum")
+}
+
+func (q *quorumPlan) resolve(serverArgs []string) error {
+	groups, err := q.countGroups(q.spare)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if q.ports, err = parsePorts("--port", *portList, groups*groupSize, quorumPortOffset); err != nil {
-		return nil, err
+	if q.ports, err = parsePorts("--port", q.portList, groups*groupSize, quorumPortOffset); err != nil {
+		return err
 	}
-	if q.localPorts, err = parsePorts("--local-port", *localPortList, groups*groupSize, 0); err != nil {
-		return nil, err
+	if q.localPorts, err = parsePorts("--local-port", q.localPortList, groups*groupSize, 0); err != nil {
+		return err
 	}
-	return q, q.spreadMetrics()
+	return q.setServerArgs(serverArgs)
 }
 
 // groups divides the plan. The first group is the coordinator of a cluster.

@@ -13,27 +13,28 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/test/harness"
 )
 
 func TestParseQuorum(t *testing.T) {
 	for args, want := range map[string]string{
-		"up":                       "[{7101 17101} {7102 17102} {7103 17103}] [] sigrun-quorum",
-		"up --local-port 60000":    "[{60000 60000} {60001 60001} {60002 60002}]",
-		"up --local-port 1,2":      "--local-port lists 2 ports for 3 nodes",
-		"up --port 55534":          "must be from 1 to 65535",
-		"up --shards 1 --spare 1":  "{7106 17106}] []",
-		"up --spare 2":             "needs --shards",
-		"up --shards 30 --spare 4": "up to 33 groups",
+		"":                      "[{7101 17101} {7102 17102} {7103 17103}] [] sigrun-quorum",
+		"--local-port 60000":    "[{60000 60000} {60001 60001} {60002 60002}]",
+		"--local-port 1,2":      "--local-port lists 2 ports for 3 nodes",
+		"--port 55534":          "must be from 1 to 65535",
+		"--shards 1 --spare 1":  "{7106 17106}] []",
+		"--spare 2":             "needs --shards",
+		"--shards 30 --spare 4": "up to 33 groups",
 	} {
-		plan, err := ParseQuorum(strings.Fields(args))
+		plan, err := parse(&quorumPlan{}, strings.Fields(args)...)
 		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want it to contain %q", args, got, want)
 		}
 	}
 }
 
-// terminal shows the output of Up.
+// terminal shows the output of a run.
 type terminal struct {
 	mu     sync.Mutex
 	unread string
@@ -60,14 +61,14 @@ func (term *terminal) await(t *testing.T, text string) {
 	})
 }
 
-// quorumUp runs a group in the background. stop returns the result of Up.
+// quorumUp runs a group in the background. stop returns the result of a run.
 func quorumUp(t *testing.T, args string) (term *terminal, stop func() error) {
-	plan, err := ParseQuorum(strings.Fields("up " + args + " -- --quorum-timeout 60000"))
+	plan, err := parse(&quorumPlan{}, strings.Fields(args+" -- --quorum-timeout 60000")...)
 	testkit.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	term, launch := &terminal{}, launcher(t)
 	result := make(chan error, 1)
-	go func() { result <- Up(ctx, plan, launch, term) }()
+	go func() { result <- runPlan(ctx, plan, launch, report.New(term, term)) }()
 	stop = sync.OnceValue(func() error {
 		cancel()
 		return <-result
@@ -121,9 +122,9 @@ func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
 	testkit.NoError(t, stop())
 
 	slices.Reverse(ports)
-	plan, err := ParseQuorum(strings.Fields("up " + common + " --port " + strings.Join(ports, ",")))
+	plan, err := parse(&quorumPlan{}, strings.Fields(common+" --port "+strings.Join(ports, ","))...)
 	testkit.NoError(t, err)
-	_, err = plan.(*quorumPlan).groups()[0].members("secret")
+	_, err = plan.groups()[0].members("secret")
 	if !strings.Contains(fmt.Sprint(err), "holds a group with other members") {
 		t.Errorf("with other ports: got %v, want an error about other members", err)
 	}
@@ -180,7 +181,7 @@ func TestGroupBecomesAClusterThatGrowsAndShrinks(t *testing.T) {
 	expectKeyAt(3)
 	testkit.NoError(t, stop())
 
-	_, err := ParseQuorum(strings.Fields("up " + options(3)))
+	_, err := parse(&quorumPlan{}, strings.Fields(options(3))...)
 	if !strings.Contains(fmt.Sprint(err), "holds a cluster") {
 		t.Errorf("without --shards: got %v, want an error that the directory holds a cluster", err)
 	}

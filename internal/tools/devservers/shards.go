@@ -3,7 +3,6 @@ package devservers
 import (
 	"context"
 	"fmt"
-	"io"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/reshard"
+	"sigrun/internal/tools/shared/report"
 )
 
 // shardedFile marks a directory whose groups have run with shardOptions, and so cannot go back.
@@ -48,7 +48,7 @@ func (q *quorumPlan) countGroups(spare int) (count int, err error) {
 }
 
 // join makes the first groups the shards of the cluster, and drains the others. Then it says what to try.
-func (q *quorumPlan) join(ctx context.Context, groups []*group, out io.Writer) (err error) {
+func (q *quorumPlan) join(ctx context.Context, groups []*group, out report.Printer) (err error) {
 	if err := groups[0].store(shardedFile, "yes"); err != nil {
 		return err
 	}
@@ -65,11 +65,11 @@ func (q *quorumPlan) join(ctx context.Context, groups []*group, out io.Writer) (
 		return err
 	}
 
-	fmt.Fprintf(out, "Try: sigrun cli -c -p %d\nTo see it in the browser: sigrun console -p %[1]d\n", q.ports[0].client)
+	out.Say("Try: sigrun cli -c -p %d\nTo see it in the browser: sigrun console -p %[1]d", q.ports[0].client)
 	if len(groups) > q.shards {
-		fmt.Fprintln(out, "To add the spare groups: sigrun quorum shards", strings.Join(firsts, " "))
+		out.Say("To add the spare groups: sigrun quorum shards %s", strings.Join(firsts, " "))
 	}
-	fmt.Fprintf(out, "To see a failover: kill -9 $(cat %s)\nCtrl-C stops the cluster and keeps the data.\n",
+	out.Say("To see a failover: kill -9 $(cat %s)\nCtrl-C stops the cluster and keeps the data.",
 		groups[q.shards-1].path(leaderFile))
 	return nil
 }

@@ -3,8 +3,6 @@ package devservers
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/report"
 )
 
 const (
@@ -24,7 +23,7 @@ const (
 type supervisor struct {
 	*group
 	processes *processes
-	out       io.Writer
+	out       report.Printer
 	nodes     []*node
 
 	down   map[*node]clock.Mono // when each member starts again
@@ -32,7 +31,7 @@ type supervisor struct {
 	wasOK  bool
 }
 
-func (q *quorumPlan) run(ctx context.Context, p *processes, out io.Writer) error {
+func (q *quorumPlan) run(ctx context.Context, p *processes, out report.Printer) error {
 	groups := q.groups()
 	supervisors, err := q.start(ctx, groups, p, out)
 	if err != nil {
@@ -72,7 +71,9 @@ func (q *quorumPlan) run(ctx context.Context, p *processes, out io.Writer) error
 }
 
 // start returns when all groups are ok.
-func (q *quorumPlan) start(ctx context.Context, groups []*group, p *processes, out io.Writer) ([]*supervisor, error) {
+func (q *quorumPlan) start(
+	ctx context.Context, groups []*group, p *processes, out report.Printer,
+) ([]*supervisor, error) {
 	secret, err := groups[0].keep(secretFile, rng.Hex(secretLength))
 	if err != nil {
 		return nil, err
@@ -87,7 +88,7 @@ func (q *quorumPlan) start(ctx context.Context, groups []*group, p *processes, o
 		s := &supervisor{group: g, processes: p, out: out, nodes: nodes, down: map[*node]clock.Mono{}, wasOK: true}
 		supervisors, all = append(supervisors, s), append(all, nodes...)
 	}
-	fmt.Fprintf(out, "Starting %d members in %s\n", len(all), q.dir)
+	out.Say("Starting %d members in %s", len(all), q.dir)
 	return supervisors, p.startAll(ctx, all, func() error {
 		for _, s := range supervisors {
 			if err := s.form(ctx); err != nil {
@@ -108,7 +109,7 @@ func (s *supervisor) form(ctx context.Context) error {
 			}
 			if problem := n.info["quorum_problem"]; !shown[problem] {
 				shown[problem] = true
-				fmt.Fprintf(s.out, "%s reports: %s\n", n.addr, problem)
+				s.out.Say("%s reports: %s", n.addr, problem)
 			}
 		}
 		clock.Sleep(pollInterval)
@@ -147,24 +148,24 @@ func (s *supervisor) forgetLeader() {
 
 func (s *supervisor) listMembers() {
 	if s.shards > 0 {
-		fmt.Fprintf(s.out, "%s, whose leader's pid is in %s:\n", s.name, s.path(leaderFile))
+		s.out.Say("%s, whose leader's pid is in %s:", s.name, s.path(leaderFile))
 	}
 	for i, n := range s.nodes {
 		role := "follower"
 		if n.pid() == s.leader {
 			role = "leader"
 		}
-		fmt.Fprintf(s.out, "  %s  local port %d%s  pid %d  %s\n",
+		s.out.Result("server", listed{n.addr, n.pid(), role}, "  %s  local port %d%s  pid %d  %s",
 			n.addr, s.localPorts[i].client, s.metricsNote(i), n.pid(), role)
 	}
 }
 
 // announce says what to try with a single group.
 func (s *supervisor) announce() {
-	fmt.Fprintf(s.out, "The group is ok. Each member's port leads to the leader. Try: sigrun cli -p %d\n"+
+	s.out.Say("The group is ok. Each member's port leads to the leader. Try: sigrun cli -p %d\n"+
 		"To see it in the browser: sigrun console -p %[1]d\n"+
 		"To see a failover: kill -9 $(cat %s)\n"+
-		"Ctrl-C stops the group and keeps the data.\n", s.ports[1].client, s.path(leaderFile))
+		"Ctrl-C stops the group and keeps the data.", s.ports[1].client, s.path(leaderFile))
 }
 
 // watch reports and repairs what has changed since its last call. It fails when ctx has ended.
@@ -186,7 +187,7 @@ func (s *supervisor) noteEnd(n *node) {
 	}
 	n.info = nil
 	s.down[n] = clock.Real.Mono().Add(s.restart)
-	fmt.Fprintln(s.out, n.exitError())
+	s.out.Say("%v", n.exitError())
 }
 
 func (s *supervisor) reportState() error {
@@ -194,14 +195,14 @@ func (s *supervisor) reportState() error {
 		if err := s.noteLeader(n); err != nil {
 			return err
 		}
-		fmt.Fprintf(s.out, "The new leader is %s, pid %d.\n", n.addr, n.pid())
+		s.out.Say("The new leader is %s, pid %d.", n.addr, n.pid())
 	}
 	ok := s.isOK()
 	switch {
 	case ok && !s.wasOK:
-		fmt.Fprintln(s.out, s.name, "is ok again.")
+		s.out.Say("%s is ok again.", s.name)
 	case !ok && s.wasOK:
-		fmt.Fprintln(s.out, s.name, "has a member that is down or slow.")
+		s.out.Say("%s has a member that is down or slow.", s.name)
 	}
 	s.wasOK = ok
 	return nil
@@ -216,7 +217,7 @@ func (s *supervisor) restartDue(ctx context.Context) error {
 			return err
 		}
 		delete(s.down, n)
-		fmt.Fprintf(s.out, "Started %s again, pid %d.\n", n.addr, n.pid())
+		s.out.Say("Started %s again, pid %d.", n.addr, n.pid())
 	}
 	return nil
 }

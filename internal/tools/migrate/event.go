@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"time"
 
 	"sigrun/internal/tools/shared/verify"
 )
@@ -13,7 +11,7 @@ import (
 // Step names a part of a migration.
 type Step string
 
-// The steps, in order. Done or Failed comes last.
+// The steps, in order. Done comes last, unless the run fails.
 const (
 	Checking    Step = "check"
 	Copying     Step = "copy"
@@ -21,17 +19,7 @@ const (
 	CuttingOver Step = "cut-over"
 	Draining    Step = "drain"
 	Done        Step = "done"
-	Failed      Step = "failed"
 )
-
-// Event is something to tell the user. One field besides Step is set.
-type Event struct {
-	Step     Step           `json:"step"`
-	Message  string         `json:"message,omitempty"`
-	Report   *Report        `json:"report,omitempty"`
-	Progress *Progress      `json:"progress,omitempty"`
-	Result   *verify.Result `json:"result,omitempty"`
-}
 
 // Report is what the checks found.
 type Report struct {
@@ -55,32 +43,6 @@ type Summary struct {
 	Memory    int64  `json:"memory_bytes"`
 	Libraries int    `json:"function_libraries"`
 	Search    int    `json:"search_definitions"` // indexes, and dictionaries as far as they can be listed
-}
-
-// Progress is how far a step has come. What is unknown is zero.
-type Progress struct {
-	Keys        int64 `json:"keys"`
-	TotalKeys   int64 `json:"total_keys"`
-	Bytes       int64 `json:"bytes"`
-	Lag         int64 `json:"lag_bytes"`
-	SecondsLeft int64 `json:"seconds_left"`
-
-	WaitingFor string `json:"waiting_for,omitempty"` // what must happen before the numbers move
-}
-
-// String formats the event for people, in one or more lines without a final newline.
-func (e Event) String() string {
-	text := e.Message
-	switch {
-	case e.Report != nil:
-		text = e.Report.text()
-	case e.Progress != nil:
-		text = e.Progress.text()
-	case e.Result != nil:
-		text = resultText(e.Result)
-	}
-	const indent = "          "
-	return fmt.Sprintf("%-*s%s", len(indent), e.Step, strings.ReplaceAll(text, "\n", "\n"+indent))
 }
 
 func (r *Report) text() string {
@@ -107,23 +69,6 @@ func (s Summary) text() string {
 	}
 	return fmt.Sprintf("%s at %s, %d keys, %d function libraries, %d search definitions, %s",
 		s.Version, where, s.Keys, s.Libraries, s.Search, megabytes(s.Memory))
-}
-
-func (p *Progress) text() string {
-	if p.WaitingFor != "" {
-		return "Waiting for " + p.WaitingFor + "."
-	}
-	text := fmt.Sprintf("%d of %d keys", p.Keys, p.TotalKeys)
-	if p.Bytes > 0 {
-		text += ", " + megabytes(p.Bytes) + " received"
-	}
-	if p.Lag > 0 {
-		text += fmt.Sprintf(", %d bytes behind", p.Lag)
-	}
-	if p.SecondsLeft > 0 {
-		text += fmt.Sprintf(", about %v left", time.Duration(p.SecondsLeft)*time.Second)
-	}
-	return text
 }
 
 func resultText(r *verify.Result) string {

@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -91,59 +89,18 @@ func (j *job) pairs() (pairs []pair) {
 	return pairs
 }
 
-func (j *job) say(step Step, format string, args ...any) {
-	j.options.Report(Event{Step: step, Message: fmt.Sprintf(format, args...)})
-}
+// out returns the printer for a step.
+func (j *job) out(step Step) report.Printer { return j.options.Out.At(string(step)) }
 
-// repeatAfter is how long a report of progress is held back if it says nothing new.
-const repeatAfter = 15 * time.Second
+func (j *job) say(step Step, format string, args ...any) { j.out(step).Say(format, args...) }
 
-// progressMeter returns a function that reports progress at most once a second. It estimates the time left from how
-// fast done approaches total, in any unit.
-func (j *job) progressMeter(step Step) func(p Progress, done, total int64) {
-	began := clock.Real.Mono()
-	lastShown := began
-	var lastText string
-	return func(p Progress, done, total int64) {
-		now := clock.Real.Mono()
-		if done <= 0 {
-			began = now
-		} else if done < total {
-			elapsed := now.Sub(began).Seconds()
-			p.SecondsLeft = int64(math.Ceil(elapsed * float64(total-done) / float64(done)))
-		}
+// meter begins to show the progress of a step.
+func (j *job) meter(step Step) *report.Meter { return j.out(step).Meter("", report.Keys, 0) }
 
-		silence := now.Sub(lastShown)
-		if silence >= repeatAfter || silence >= time.Second && p.text() != lastText {
-			lastShown = now
-			lastText = p.text()
-			j.options.Report(Event{Step: step, Progress: &p})
-		}
-	}
-}
-
-// showProgress runs work on a goroutine of its own, and meanwhile reports the keys and bytes that read returns. total
-// is about how many keys there are. work must not report anything itself.
-func (j *job) showProgress(step Step, total int64, read func() (keys, bytes int64), work func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- work() }()
-	show := j.progressMeter(step)
-	ticker := clock.NewTicker(time.Second / 4)
-	defer ticker.Stop()
-	for {
-		select {
-		case err := <-done:
-			return err
-		case <-ticker.C:
-			keys, bytes := read()
-			show(Progress{Keys: keys, TotalKeys: max(keys, total), Bytes: bytes}, keys, total)
-		}
-	}
-}
-
-// showKeys is showProgress for work that counts only keys.
+// showKeys calls work, and meanwhile shows how many of about total keys it has counted.
 func (j *job) showKeys(step Step, keys *atomic.Int64, total int64, work func() error) error {
-	return j.showProgress(step, total, func() (int64, int64) { return keys.Load(), 0 }, work)
+	read := func() report.Progress { return report.Progress{Keys: keys.Load(), TotalKeys: total} }
+	return j.meter(step).Watch(read, work)
 }
 
 // describeResult says what a comparison without differences has covered.
@@ -168,7 +125,7 @@ func (j *job) describeAccepted() string {
 
 // reportResult reports a result, and returns ErrDifferent or ErrIncomplete if it shows a difference or a gap.
 func (j *job) reportResult(step Step, result verify.Result) error {
-	j.options.Report(Event{Step: step, Result: &result})
+	j.out(step).Result("result", &result, "%s", resultText(&result))
 	if result.Differs() {
 		return ErrDifferent
 	}

@@ -130,7 +130,7 @@ func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, erro
 	if err != nil {
 		return nil, err
 	}
-	j.options.Report(Event{Step: Checking, Report: report})
+	j.out(Checking).Result("report", report, "%s", report.text())
 	if len(report.Problems) > 0 {
 		return nil, errProblems
 	}

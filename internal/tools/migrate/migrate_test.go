@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/test/harness"
 )
 
@@ -50,7 +51,7 @@ var errAny = errors.New("any failure")
 func (r *rig) expect(action func(context.Context, Options) error, want error, texts ...string) {
 	r.t.Helper()
 	var output strings.Builder
-	r.Report = func(e Event) { output.WriteString(e.String() + "\n") }
+	r.Out = report.New(&output, &output)
 	err := action(r.t.Context(), r.Options)
 	if err != nil {
 		output.WriteString(err.Error())
@@ -257,22 +258,31 @@ func TestSyncProgress(t *testing.T) {
 	}{
 		{
 			client.Info{"master_sync_read_bytes": "2097152", "master_sync_total_bytes": "8388608"},
-			"0 of 100 keys, 2.0 MB received", 2 << 20, 8 << 20,
+			"0 of 100 keys, 2.1 MB of 8.4 MB", 2 << 20, 8 << 20,
 		},
 		{
 			client.Info{"loading": "1", "db0": "keys=40", "total_net_repl_input_bytes": "4194304"},
-			"40 of 100 keys, 3.0 MB received", 40, 100,
+			"40 of 100 keys, 3.1 MB", 40, 100,
 		},
 		{
 			client.Info{"master_link_status": "up", "master_replid": "a", "master_repl_offset": "70", "db0": "keys=99"},
-			"99 of 100 keys, 20 bytes behind", 99, 100,
+			"99 of 100 keys, 20 B behind", 99, 100,
 		},
 	} {
-		p, done, total := syncProgress(src, c.dst, before)
-		if p.text() != c.text || done != c.done || total != c.total {
-			t.Errorf("%v: got %q, %d of %d, want %q, %d of %d", c.dst, p.text(), done, total, c.text, c.done, c.total)
+		p := syncProgress(src, c.dst, before)
+		done, total, _ := p.Measure()
+		if p.String() != c.text || done != c.done || total != c.total {
+			t.Errorf("%v: got %q, %d of %d, want %q, %d of %d", c.dst, p.String(), done, total, c.text, c.done, c.total)
 		}
 	}
+}
+
+// onLine is a writer for a printer.
+type onLine func(string)
+
+func (f onLine) Write(line []byte) (int, error) {
+	f(string(line))
+	return len(line), nil
 }
 
 func TestSaysWhatItWaitsFor(t *testing.T) {
@@ -280,12 +290,13 @@ func TestSaysWhatItWaitsFor(t *testing.T) {
 	send(r.from, "SET k v", "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 3600")
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
-	r.Report = func(e Event) {
-		t.Log(e)
-		if strings.Contains(e.String(), "Waiting for the source to start its snapshot") {
+	output := onLine(func(line string) {
+		t.Log(line)
+		if strings.Contains(line, "Waiting for the source to start its snapshot") {
 			stop()
 		}
-	}
+	})
+	r.Out = report.New(output, output)
 	err := Run(ctx, r.Options)
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		t.Errorf("Run ended with %v without reporting the sync delay", err)

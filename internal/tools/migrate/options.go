@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/report"
 )
 
 // Side is the source or the target: a server, or any member of a deployment.
@@ -55,8 +56,8 @@ type Options struct {
 	// Confirm asks whether to cut over, and returns the channel for the answer. If it is nil,
 	// Run stops before the cutover.
 	Confirm func() <-chan bool
-	// Report receives what happens, on the caller's goroutine.
-	Report func(Event)
+	// Out is told what happens. It must be safe for concurrent use.
+	Out report.Printer
 }
 
 // accepts reports whether the user has accepted the gap of that name.

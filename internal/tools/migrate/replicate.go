@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -148,7 +149,7 @@ func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.
 		downReason   string // why the target last said that its link is down
 		lastProgress = clock.Real.Mono()
 	)
-	show := r.progressMeter(Copying)
+	meter := r.meter(Copying)
 	return remote.Poll(ctx, func() (bool, error) {
 		src, dst, err := r.Info(ctx, "default")
 		if err != nil {
@@ -174,9 +175,10 @@ func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.
 		case state != "" || dst["master_sync_in_progress"] == "1":
 			lastProgress = now // the servers time out a stalled transfer themselves
 		}
-		progress, done, total := syncProgress(src, dst, dstBefore)
+		progress := syncProgress(src, dst, dstBefore)
+		done, _, _ := progress.Measure()
 		progress.WaitingFor = waitingFor(state, src, dst, done)
-		show(progress, done, total)
+		meter.Set(progress)
 
 		if fullSyncs := src.Int("sync_full") - srcBefore.Int("sync_full"); fullSyncs > maxFullSyncs {
 			return false, fmt.Errorf("%w: the sync keeps starting over; "+
@@ -212,11 +214,10 @@ func waitingFor(state string, src, dst client.Info, done int64) string {
 }
 
 // syncProgress measures a sync in bytes if the snapshot's size is known, and otherwise in keys.
-func syncProgress(src, dst, dstBefore client.Info) (p Progress, done, total int64) {
+func syncProgress(src, dst, dstBefore client.Info) (p report.Progress) {
 	const inputField = "total_net_repl_input_bytes"
-	snapshotRead := dst.Int("master_sync_read_bytes")
-	p.Bytes = max(dst.Int(inputField)-dstBefore.Int(inputField), snapshotRead)
-	p.TotalKeys = src.Keys()
+	p.Bytes = max(dst.Int(inputField)-dstBefore.Int(inputField), dst.Int("master_sync_read_bytes"))
+	p.TotalKeys, p.TotalBytes = src.Keys(), max(dst.Int("master_sync_total_bytes"), 0)
 
 	switch {
 	case dst.Follows(src):
@@ -227,11 +228,7 @@ func syncProgress(src, dst, dstBefore client.Info) (p Progress, done, total int6
 	default:
 		p.Keys = src.Int("current_save_keys_processed")
 	}
-
-	if snapshotSize := dst.Int("master_sync_total_bytes"); snapshotSize > 0 {
-		return p, snapshotRead, snapshotSize
-	}
-	return p, p.Keys, p.TotalKeys
+	return p
 }
 
 // keepUp waits until the target has all writes so far.

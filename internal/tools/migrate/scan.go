@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -110,7 +111,7 @@ func (s *scanProof) pass(ctx context.Context, step Step) (equal bool, err error)
 // copyDifferences returns how many keys it has compared, and how many of those it has copied.
 func (s *scanProof) copyDifferences(ctx context.Context, step Step, gaps verify.Gaps) (seen, copied int64, err error) {
 	total := s.source.sum(s.options.Selection.MaxKeys)
-	show := s.progressMeter(step)
+	meter := s.meter(step)
 	for _, p := range s.pairs() {
 		err := p.Walk(ctx, 0, func(db int, keys []string) error {
 			differing, err := s.worthCopying(ctx, p.Pair, db, keys, gaps)
@@ -119,7 +120,7 @@ func (s *scanProof) copyDifferences(ctx context.Context, step Step, gaps verify.
 			}
 			seen += int64(len(keys))
 			copied += int64(len(differing))
-			show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.copier.Stats().Bytes}, seen, total)
+			meter.Set(report.Progress{Keys: seen, TotalKeys: total, Bytes: s.copier.Stats().Bytes})
 			return s.copier.Refresh(ctx, p.index, db, differing)
 		})
 		s.close()

@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/migrate/copier"
+	"sigrun/internal/tools/shared/report"
 )
 
 // streamProof is for a copier that reads the replication stream. That misses no write, so one comparison is enough as
@@ -110,12 +111,12 @@ func (s *streamProof) compare(ctx context.Context) (err error) {
 
 // awaitData waits until the copier has caught up, and shows its progress.
 func (s *streamProof) awaitData(ctx context.Context) error {
-	copied := func() (keys, bytes int64) {
-		stats := s.copier.Stats()
-		return stats.Keys, stats.Bytes
-	}
 	total := s.source.sum(s.options.Selection.MaxKeys)
-	return s.showProgress(Copying, total, copied, func() error { return s.copier.CatchUp(ctx) })
+	copied := func() report.Progress {
+		stats := s.copier.Stats()
+		return report.Progress{Keys: stats.Keys, TotalKeys: total, Bytes: stats.Bytes}
+	}
+	return s.meter(Copying).Watch(copied, func() error { return s.copier.CatchUp(ctx) })
 }
 
 func (s *streamProof) beforeFence(ctx context.Context) error {

@@ -11,10 +11,7 @@ import (
 	"sigrun/internal/quorum/folder"
 )
 
-func (t tool) check(f *folder.Folder, args []string) (complete bool, err error) {
-	if len(args) > 0 {
-		return false, errUsage
-	}
+func (t tool) check(f *folder.Folder, _ []string) error {
 	t.row("directory", "%s", f.Path)
 	t.row("group", "%s", cmp.Or(f.Identity().Group, "unknown"))
 	t.row("identity", "%016x", f.Identity().Member)
@@ -30,15 +27,16 @@ func (t tool) check(f *folder.Folder, args []string) (complete bool, err error) 
 	}
 	if f.Damage != nil {
 		t.row("damage", "%v", f.Damage)
-		t.say("The lines above describe what can still be read.")
-		return false, nil
+		t.out.Say("The lines above describe what can still be read.")
+		return errDamaged
 	}
 	t.row("damage", "none")
-	return true, nil
+	return nil
 }
 
 func (t tool) row(label, format string, args ...any) {
-	t.say("%-10s %s", label, fmt.Sprintf(format, args...))
+	value := fmt.Sprintf(format, args...)
+	t.out.Result(strings.ReplaceAll(label, " ", "_"), value, "%-10s %s", label, value)
 }
 
 func (t tool) showLog(f *folder.Folder) {

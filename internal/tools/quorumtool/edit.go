@@ -11,9 +11,10 @@ import (
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/folder"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/cmdline"
 )
 
-func (t tool) move(f *folder.Folder, args []string) (complete bool, err error) {
+func (t tool) move(f *folder.Folder, args []string) error {
 	moves, err := parseMoves(args)
 	if err == nil {
 		err = t.checkOwner(f)
@@ -23,13 +24,13 @@ func (t tool) move(f *folder.Folder, args []string) (complete bool, err error) {
 	}
 	switch {
 	case errors.Is(err, folder.ErrDone):
-		t.say("%s has these addresses already.", f.Path)
+		t.out.Say("%s has these addresses already.", f.Path)
 	case err != nil:
-		return false, err
+		return err
 	default:
-		t.say("Changed the addresses in %s. Do the same on every other member, and correct quorum-members.", f.Path)
+		t.out.Say("Changed the addresses in %s. Do the same on every other member, and correct quorum-members.", f.Path)
 	}
-	return true, nil
+	return nil
 }
 
 func parseMoves(args []string) (map[quorum.Addr]quorum.Addr, error) {
@@ -37,7 +38,7 @@ func parseMoves(args []string) (map[quorum.Addr]quorum.Addr, error) {
 	for _, arg := range args {
 		before, after, ok := strings.Cut(arg, "=")
 		if !ok {
-			return nil, fmt.Errorf("%w: %q is not of the form OLD=NEW", errUsage, arg)
+			return nil, cmdline.Usage("expected addresses in the form OLD=NEW")
 		}
 		from, err := quorum.ParseAddr(before)
 		if err != nil {
@@ -49,9 +50,6 @@ func parseMoves(args []string) (map[quorum.Addr]quorum.Addr, error) {
 		if moves[from], err = quorum.ParseAddr(after); err != nil {
 			return nil, err
 		}
-	}
-	if len(moves) == 0 {
-		return nil, errUsage
 	}
 	return moves, nil
 }
@@ -66,50 +64,38 @@ func (t tool) checkOwner(f *folder.Folder) error {
 	return err
 }
 
-// resetOptions are the arguments of reset.
+// resetOptions are the options of reset.
 type resetOptions struct {
-	settings, users []string
-	force           bool
+	users []string
+	force bool
 }
 
-func parseReset(args []string) (o resetOptions, err error) {
-	for ; len(args) > 0; args = args[1:] {
-		id, isSetting := config.Lookup(args[0])
-		switch {
-		case args[0] == "--force":
-			o.force = true
-		case args[0] == "--user" && len(args) > 1:
-			args = args[1:]
-			o.users = append(o.users, args[0])
+func (o *resetOptions) reset(t tool, f *folder.Folder, names []string) error {
+	var settings []string
+	for i, name := range names {
+		switch id, isSetting := config.Lookup(name); {
+		case !isSetting: // it may be the value of requirepass
+			return cmdline.Usage("word %d after the directory is not a setting", i+1)
 		case id == config.RequirePass: // a group shares the password as a part of this user
 			o.users = append(o.users, acl.DefaultName)
-		case isSetting:
-			o.settings = append(o.settings, id.Name())
 		default:
-			return o, fmt.Errorf("%w: %q is not a setting", errUsage, args[0])
+			settings = append(settings, id.Name())
 		}
 	}
-	if len(o.settings)+len(o.users) == 0 {
-		return o, errUsage
+	if len(settings)+len(o.users) == 0 {
+		return cmdline.Usage("expected a setting or --user")
 	}
-	return o, nil
-}
-
-func (t tool) reset(f *folder.Folder, args []string) (complete bool, err error) {
-	o, err := parseReset(args)
+	err := t.checkOwner(f)
 	if err == nil {
-		err = t.checkOwner(f)
-	}
-	if err == nil {
-		err = f.Reset(o.settings, o.users, o.force)
+		err = f.Reset(settings, o.users, o.force)
 	}
 	if errors.Is(err, folder.ErrNotShared) {
-		return false, fmt.Errorf("%w. It may have been reset already. Only if this member was down when it was "+
+		return fmt.Errorf("%w. It may have been reset already. Only if this member was down when it was "+
 			"set, add --force", err)
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	t.say("Reset in %s. Do the same on every other member, and check what their config files say.", f.Path)
-	return true, nil
+	t.out.Say("Reset in %s. Do the same on every other member, and check what their config files say.", f.Path)
+	return nil
 }

@@ -22,42 +22,43 @@ import (
 	"sigrun/internal/tools/shared/replstream"
 )
 
-func (t tool) export(f *folder.Folder, args []string) (complete bool, err error) {
+func (t tool) export(f *folder.Folder, args []string) error {
 	switch {
-	case len(args) != 1:
-		return false, errUsage
 	case vfs.Exists(t.fs, args[0]):
-		return false, fmt.Errorf("%s exists already", args[0])
+		return fmt.Errorf("%s exists already", args[0])
 	case !f.HasData():
-		return false, errors.Join(errors.New("the directory has no intact snapshot; try another member's"), f.Damage)
+		return errors.Join(errors.New("the directory has no intact snapshot; try another member's"), f.Damage)
 	}
 	path, end := args[0], f.Last.Offset
 	record, err := t.writeRDB(f, end, path)
 	if failed, ok := errors.AsType[*replayError](err); ok {
 		// The data may hold half of the effect that has failed, so the replay has to begin again.
 		end = failed.offset
-		t.say("%v. The last %d bytes of writes are missing.", failed, f.Last.Offset-end)
+		t.out.Say("%v. The last %d bytes of writes are missing.", failed, f.Last.Offset-end)
 		record, err = t.writeRDB(f, end, path)
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	t.say("Wrote %s, with the data up to offset %d.", path, end)
+	t.out.Say("Wrote %s, with the data up to offset %d.", path, end)
 	if end > f.Committed.Offset {
-		t.say("The writes after offset %d may not have been acknowledged to clients.", f.Committed.Offset)
+		t.out.Say("The writes after offset %d may not have been acknowledged to clients.", f.Committed.Offset)
 	}
 	if f.Damage != nil {
-		t.say("%v. Any writes after entry %d are missing.", f.Damage, f.Last.Index)
+		t.out.Say("%v. Any writes after entry %d are missing.", f.Damage, f.Last.Index)
 	}
-	complete = f.Damage == nil && end == f.Last.Offset
+	complete := f.Damage == nil && end == f.Last.Offset
 	t.sayCoverage(record, complete)
-	return complete, nil
+	if !complete {
+		return errDamaged
+	}
+	return nil
 }
 
 // sayCoverage prints the last lines of an export.
 func (t tool) sayCoverage(record *shards.Record, complete bool) {
 	if others := record.Step.Slots.Without(&record.Slots); !others.Empty() {
-		t.say("The file may also have stale or incomplete keys from the shard's last move, in %s.",
+		t.out.Say("The file may also have stale or incomplete keys from the shard's last move, in %s.",
 			deployment.DescribeSlots(others))
 	}
 	scope, until := "all databases", "up to this member's last write"
@@ -67,7 +68,7 @@ func (t tool) sayCoverage(record *shards.Record, complete bool) {
 	if !complete {
 		until = "but without this member's last writes"
 	}
-	t.say("Covered %s, %s.", scope, until)
+	t.out.Say("Covered %s, %s.", scope, until)
 }
 
 // replayError is an effect that has failed. All those before its offset are sound.

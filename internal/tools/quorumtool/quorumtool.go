@@ -2,90 +2,90 @@
 package quorumtool
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"path/filepath"
-	"slices"
+
+	"github.com/spf13/cobra"
 
 	"sigrun/internal/quorum/folder"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
-// Usage is the help text. It takes the name of the program.
-const Usage = `Usage: %[1]s check DIR
-       %[1]s export DIR FILE
-       %[1]s move DIR OLD=NEW...
-       %[1]s reset DIR [SETTING]... [--user NAME]... [--force]
+const dirHelp = `
 
-These commands work on the files of a stopped member. DIR is the member's dir, its quorum directory,
-or a subdirectory such as quorum/damaged.
+The member must be stopped. DIR is its dir, its quorum directory, or a subdirectory such as quorum/damaged.`
 
-  check   verifies the files, and shows the members, log position, and shared settings and users
-  export  writes the data to a new RDB file
-  move    changes members' addresses, which are written as in quorum-members
-  reset   discards shared settings and users, so that the config and ACL files apply again.
-          Use --force on a member that was down when they were set.
+const editHelp = dirHelp + `
+Run the same command on every member. Only members with the same changes work together.`
 
-Run the same move or reset on every member. Only members with the same changes work together.
-
-Exit status: 0 success, 1 a file is damaged or the export lacks writes, 2 failure or wrong usage.
-`
-
-// The exit statuses.
-const (
-	statusOK = iota
-	statusDamaged
-	statusFailed
-)
+// errDamaged ends a command that has done its work, and has said which data are damaged.
+var errDamaged = cmdline.Exit(1, nil)
 
 // tool is one run of a subcommand.
 type tool struct {
 	fs  vfs.FS
-	out io.Writer
+	out report.Printer
 }
 
-// subcommand gets an open folder, and the arguments after it. complete is false if some of the data are damaged.
-type subcommand func(t tool, f *folder.Folder, args []string) (complete bool, err error)
+// subcommand gets an open folder, and the operands after it.
+type subcommand func(t tool, f *folder.Folder, args []string) error
 
-var subcommands = map[string]subcommand{
-	"check": tool.check, "export": tool.export, "move": tool.move, "reset": tool.reset,
+// Commands returns the subcommands of "quorum".
+func Commands(env *cmdline.Env, fsys vfs.FS) []*cobra.Command {
+	command := func(do subcommand, help cmdline.Help) *cobra.Command {
+		help.Statuses = cmp.Or(help.Statuses, "0 success, 2 failure or wrong usage")
+		return env.Command(help, func(args []string) error {
+			if err := (tool{fsys, env.Out}).run(do, args); err != nil {
+				return cmdline.Exit(2, err)
+			}
+			return nil
+		})
+	}
+	var o resetOptions
+	reset := command(o.reset, cmdline.Help{
+		Use: "reset DIR [SETTING]... [OPTION]...", Short: "discard a stopped member's shared settings and users",
+		Long:     "Discards shared settings and users, so that the config and ACL files apply again." + editHelp,
+		Examples: "sigrun quorum reset /var/lib/sigrun requirepass --user admin",
+		Args:     cmdline.Operands(1, math.MaxInt, "DIR, and settings or --user"),
+	})
+	reset.Flags().StringArrayVar(&o.users, "user", nil, "discard the user `NAME`; may be repeated")
+	reset.Flags().BoolVar(&o.force, "force", false, "for a member that was down when they were set")
+	return []*cobra.Command{
+		command(tool.check, cmdline.Help{
+			Use: "check DIR", Short: "verify the files of a stopped member",
+			Long:     "Verifies the files, and shows the members, log position, shared settings and users." + dirHelp,
+			Examples: "sigrun quorum check /var/lib/sigrun",
+			Statuses: "0 success, 1 a file is damaged, 2 failure or wrong usage",
+			Args:     cmdline.Operands(1, 1, "DIR"),
+		}),
+		command(tool.export, cmdline.Help{
+			Use: "export DIR FILE", Short: "write a stopped member's data to an RDB file",
+			Long:     "Writes the data of a member to a new RDB file." + dirHelp,
+			Examples: "sigrun quorum export /var/lib/sigrun rescued.rdb",
+			Statuses: "0 success, 1 a file is damaged or the export lacks writes, 2 failure or wrong usage",
+			Args:     cmdline.Operands(2, 2, "DIR and FILE"),
+		}),
+		command(tool.move, cmdline.Help{
+			Use: "move DIR OLD=NEW...", Short: "change the addresses in a stopped member's files",
+			Long:     "Changes the addresses of members, which are written as in quorum-members." + editHelp,
+			Examples: "sigrun quorum move /var/lib/sigrun 10.0.0.1:6379=10.1.0.1:6379",
+			Args:     cmdline.Operands(2, math.MaxInt, "DIR and OLD=NEW"),
+		}),
+		reset,
+	}
 }
 
-var errUsage = errors.New("wrong arguments")
-
-// Has reports whether a word is one of the subcommands.
-func Has(word string) bool { return subcommands[word] != nil }
-
-// Run runs the subcommand args[0], for which Has is true, and returns the exit status.
-func Run(name string, args []string, fsys vfs.FS, stdout, stderr io.Writer) int {
-	if slices.Contains(args, "-h") || slices.Contains(args, "--help") {
-		fmt.Fprintf(stdout, Usage, name)
-		return statusOK
-	}
-	complete, err := tool{fsys, stdout}.run(subcommands[args[0]], args[1:])
-	switch {
-	case errors.Is(err, errUsage):
-		fmt.Fprintf(stderr, "%[1]s %[2]s: %[3]v\nTry '%[1]s %[2]s --help'.\n", name, args[0], err)
-		return statusFailed
-	case err != nil:
-		fmt.Fprintf(stderr, "%s %s: %v\n", name, args[0], err)
-		return statusFailed
-	case !complete:
-		return statusDamaged
-	}
-	return statusOK
-}
-
-func (t tool) run(do subcommand, args []string) (complete bool, err error) {
-	if len(args) == 0 {
-		return false, errUsage
-	}
+func (t tool) run(do subcommand, args []string) error {
 	f, err := t.open(args[0])
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer f.Close()
 	return do(t, f, args[1:])
@@ -108,5 +108,3 @@ func (t tool) open(path string) (*folder.Folder, error) {
 	}
 	return f, err
 }
-
-func (t tool) say(format string, args ...any) { fmt.Fprintf(t.out, format+"\n", args...) }

@@ -10,6 +10,8 @@ import (
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/report"
 )
 
 // newDisk returns a member's dir /data with an empty snapshot, and one uncommitted entry with some effects.
@@ -38,10 +40,15 @@ func newDisk(t *testing.T, effects string) *vfs.Mem {
 	return disk
 }
 
+const statusOK, statusDamaged, statusFailed = 0, 1, 2
+
 func expectRun(t *testing.T, disk vfs.FS, args string, status int, part string) {
 	t.Helper()
 	var out strings.Builder
-	got := Run("quorum", strings.Fields(args), disk, &out, &out)
+	env := &cmdline.Env{Out: report.New(&out, &out)}
+	root := env.Command(cmdline.Help{Use: "quorum"}, nil)
+	root.AddCommand(Commands(env, disk)...)
+	got := env.Execute(root, strings.Fields(args))
 	if got != status || !strings.Contains(out.String(), part) {
 		t.Errorf("%s: want status %d and %q, got %d and:\n%s", args, status, part, got, &out)
 	}
@@ -69,15 +76,15 @@ func TestArguments(t *testing.T) {
 		part   string
 	}{
 		{"check --help", statusOK, "Usage: quorum check"},
-		{"check", statusFailed, "wrong arguments"},
+		{"check", statusFailed, "expected "},
 		{"check /nowhere", statusFailed, "/nowhere"},
 		{"check /", statusFailed, "holds no log"},
 		{"check /data/quorum", statusOK, "entry 2 of term 1"},
-		{"export /data", statusFailed, "wrong arguments"},
+		{"export /data", statusFailed, "expected "},
 		{"move /data a:1", statusFailed, "OLD=NEW"},
 		{"move /data a:1=b:1 a:1=c:1", statusFailed, "moved twice"},
 		{"move /data a:1=b", statusFailed, "host:port"},
-		{"reset /data", statusFailed, "wrong arguments"},
+		{"reset /data", statusFailed, "expected "},
 		{"reset /data nonsense", statusFailed, "is not a setting"},
 		{"reset /data maxmemory --force", statusOK, "Reset"},
 		{"reset /data REQUIREPASS", statusOK, "Reset in"},

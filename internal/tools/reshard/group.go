@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/quorum"
+	"sigrun/internal/tools/shared/cmdline"
 )
 
 // answerTimeout is how long a member may take before the next one is asked.
@@ -22,10 +23,10 @@ type Group []quorum.Addr
 func ParseGroups(words []string) (groups []Group, err error) {
 	seen := map[string]bool{}
 	for _, word := range words {
-		if strings.Contains(word, "://") { // the other errors quote the word, and a URL may hold a password
+		members, err := quorum.ParseMembers(strings.Split(word, ","))
+		if err != nil && cmdline.MayBeSecret(word) { // the error quotes the word
 			return nil, errors.New("an address is host:port or host:port@quorum-port, not a URL")
 		}
-		members, err := quorum.ParseMembers(strings.Split(word, ","))
 		if err != nil {
 			return nil, err
 		}

@@ -3,33 +3,15 @@ package reshard
 import (
 	"fmt"
 	"strings"
-	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-)
-
-const (
-	// progressInterval is the least time between two lines of progress.
-	progressInterval = 2 * time.Second
-	// reminderInterval is the time after which an unchanged line is repeated.
-	reminderInterval = 30 * time.Second
 )
 
 // announce prints a line, unless an earlier round has.
 func (r *run) announce(line string) {
 	if !r.announced[line] {
 		r.announced[line] = true
-		fmt.Fprintln(r.Out, line)
-	}
-}
-
-func (r *run) showProgress(status string) {
-	now := clock.Real.Mono()
-	age := now.Sub(r.shownAt)
-	if age >= reminderInterval || age >= progressInterval && status != r.shown {
-		r.shown, r.shownAt = status, now
-		fmt.Fprintln(r.Out, "Waiting:", status)
+		r.Out.Say("%s", line)
 	}
 }
 

@@ -10,13 +10,13 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/report"
 )
 
 const pollInterval = 200 * time.Millisecond
@@ -27,7 +27,7 @@ type Job struct {
 	AddOnly    bool            // keep the shards that are not in Groups
 	RemoveOnly bool            // add no group, and create no cluster
 	Login      client.Endpoint // for all members; its address is ignored
-	Out        io.Writer       // gets what is about to change, and the progress
+	Out        report.Printer  // gets what is about to change, and the progress
 
 	// Surplus, unless empty, is a host name that exists in DNS as long as any surplus group does. Without that name the
 	// job is done, even if the coordinator does not answer. It needs RemoveOnly.
@@ -39,7 +39,8 @@ var errWrongList = errors.New("wrong list of groups")
 
 // Run returns nil when the cluster matches. It fails if the cluster refuses a change for good, or if ctx ends.
 func (j Job) Run(ctx context.Context) error {
-	r := &run{Job: j, announced: map[string]bool{}, shownAt: clock.Real.Mono()}
+	r := &run{Job: j, announced: map[string]bool{}}
+	meter := j.Out.Meter("", report.Keys, 0)
 	ticker := clock.NewTicker(pollInterval)
 	defer ticker.Stop()
 	status := "the coordinator has not answered"
@@ -53,7 +54,7 @@ func (j Job) Run(ctx context.Context) error {
 				context.Cause(ctx), status)
 		}
 		status = err.Error()
-		r.showProgress(status)
+		meter.Set(report.Progress{WaitingFor: "the cluster: " + status})
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -74,8 +75,6 @@ type run struct {
 	Job
 	placed    []client.Shard // the listed shards that were to have slots in the last round
 	announced map[string]bool
-	shown     string // the last line of progress
-	shownAt   clock.Mono
 }
 
 // round asks for the changes that the map lacks. It returns nil if the job is done, and otherwise what is in the way.

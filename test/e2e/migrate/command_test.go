@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/migrate"
 	"sigrun/test/harness"
 )
 
@@ -45,7 +44,7 @@ func TestCommandWithPasswords(t *testing.T) {
 	runMigrate(t, 0, "", "verify", source, to.Addr)
 	contains(t, runMigrate(t, 0, "y\n", source, to.Addr, "--no-cut-over"), "still the primary")
 	contains(t, runMigrate(t, 0, "y\n", source, to.Addr), "roles were swapped")
-	var last migrate.Event
+	var last struct{ Message string }
 	for line := range strings.Lines(runMigrate(t, 0, "", "--json", "--yes", "s3cret2@"+to.Addr, source)) {
 		testkit.NoError(t, json.Unmarshal([]byte(line), &last))
 	}

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"io"
 	"net"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/test/harness"
 )
 
@@ -85,6 +87,7 @@ func fill(t *testing.T, s *harness.Node) {
 type migration struct {
 	migrate.Options
 	output  strings.Builder
+	log     io.Writer
 	onAsk   func()
 	onEvent func(text string)
 }
@@ -96,11 +99,8 @@ func between(t *testing.T, source, target *harness.Node) *migration {
 	m := &migration{onAsk: func() {}, onEvent: func(string) {}}
 	m.Options = migrate.Options{Source: side(source), Target: side(target), Timeout: waitLimit, MaxPause: waitLimit}
 	m.StateDir = t.TempDir()
-	m.Report = func(e migrate.Event) {
-		t.Log(e)
-		m.output.WriteString(e.String() + "\n")
-		m.onEvent(e.String())
-	}
+	m.log = t.Output()
+	m.Out = report.New(m, m)
 	m.Confirm = func() <-chan bool {
 		m.onAsk()
 		answer := make(chan bool, 1)
@@ -108,6 +108,14 @@ func between(t *testing.T, source, target *harness.Node) *migration {
 		return answer
 	}
 	return m
+}
+
+// Write receives a line from the printer.
+func (m *migration) Write(line []byte) (int, error) {
+	m.output.Write(line)
+	n, err := m.log.Write(line)
+	m.onEvent(strings.TrimSuffix(string(line), "\n"))
+	return n, err
 }
 
 func (m *migration) succeeds(t *testing.T) {

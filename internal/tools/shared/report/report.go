@@ -1,10 +1,15 @@
-// Package report tells the user what a backup or a restore does.
+// Package report is how a tool talks to its user: results, warnings, problems, questions and progress.
+//
+// As text, results go to standard output and all else to standard error. As JSON, each is an object on a line of
+// standard output, with one field that names its kind, such as "message", "warning" or "progress", and maybe "step".
 package report
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
-	"sync"
+	"strings"
+	"text/tabwriter"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -12,22 +17,94 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// interval is how long a step runs before it shows its progress, and between later lines.
-const interval = 2 * time.Second
-
-// Printer writes whole lines, which suit both a terminal and a log.
+// Printer writes each line with one call. One that comes from New is safe for concurrent use, and so are its copies.
 type Printer struct {
 	Out   io.Writer // for results
 	Err   io.Writer // for warnings and progress
 	Clock clock.Clock
+	JSON  bool
+
+	step   string
+	screen *screen
 }
 
-// Say prints a result.
-func (p Printer) Say(format string, args ...any) { fmt.Fprintf(p.Out, format+"\n", args...) }
+// New returns a printer that shows progress as a bar if err is a terminal.
+func New(out, err io.Writer) Printer {
+	return Printer{Out: out, Err: err, Clock: clock.Real, screen: &screen{terminal: err}}
+}
+
+// At returns a printer that labels everything with a step of the work.
+func (p Printer) At(step string) Printer {
+	p.step = step
+	return p
+}
+
+// Result prints a result: the text for people, or else value in the JSON field kind.
+func (p Printer) Result(kind string, value any, format string, args ...any) {
+	p.print(p.Out, fmt.Sprintf(format, args...), fields{kind: value})
+}
+
+// Say prints a result that is only a sentence.
+func (p Printer) Say(format string, args ...any) { p.sentence(p.Out, "message", "", format, args...) }
+
+// Note prints a remark that must stay out of the results, because programs may read those.
+func (p Printer) Note(format string, args ...any) { p.sentence(p.Err, "message", "", format, args...) }
 
 // Warn prints a warning.
 func (p Printer) Warn(format string, args ...any) {
-	fmt.Fprintf(p.Err, "warning: "+format+"\n", args...)
+	p.sentence(p.Err, "warning", "warning: ", format, args...)
+}
+
+// Problem prints one of the reasons why the tool will not report success.
+func (p Printer) Problem(format string, args ...any) {
+	p.sentence(p.Err, "problem", "PROBLEM: ", format, args...)
+}
+
+// Fail prints the error that ends a program.
+func (p Printer) Fail(program, text string) {
+	p.print(p.Err, program+": "+text, fields{"step": "failed", "message": text, "error": text})
+}
+
+// Table returns a printer whose results are the rows of a table, with tabs between their cells. flush prints them.
+func (p Printer) Table(header string) (rows Printer, flush func() error) {
+	if p.JSON {
+		return p, func() error { return nil }
+	}
+	table := tabwriter.NewWriter(p.Out, 0, 0, 2, ' ', 0)
+	p.Out = table
+	p.Say("%s", header)
+	return p, table.Flush
+}
+
+type fields map[string]any
+
+func (p Printer) sentence(to io.Writer, kind, prefix, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	p.print(to, prefix+text, fields{kind: text})
+}
+
+func (p Printer) print(to io.Writer, text string, object fields) {
+	if !p.JSON {
+		p.screen.print(to, p.label(text))
+		return
+	}
+	if p.step != "" {
+		object["step"] = p.step
+	}
+	line, err := json.Marshal(object)
+	if err != nil {
+		panic("BUG: a result has no JSON form: " + err.Error())
+	}
+	p.screen.print(p.Out, string(line))
+}
+
+// label puts the step into a column before the text.
+func (p Printer) label(text string) string {
+	if p.step == "" {
+		return text
+	}
+	const indent = "          "
+	return fmt.Sprintf("%-*s%s", len(indent), p.step, strings.ReplaceAll(text, "\n", "\n"+indent))
 }
 
 // Reminder prints the warnings about a failure that lasts: the first one at once, and then one every half minute. The
@@ -58,44 +135,4 @@ func Keys(n int64) string {
 // Time formats milliseconds since the epoch, as in "2026-12-30T14:05:00.250Z".
 func Time(millis int64) string {
 	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
-}
-
-// Meter shows the progress of one step. It is safe for concurrent use.
-type Meter struct {
-	printer Printer
-	step    string
-	unit    func(int64) string
-	total   int64
-
-	mu   sync.Mutex
-	done int64
-	due  clock.Mono // time of the next progress line
-}
-
-// Meter begins a step. unit is Bytes or Keys. total may be an estimate, or 0 if it is unknown.
-func (p Printer) Meter(step string, unit func(int64) string, total int64) *Meter {
-	return &Meter{printer: p, step: step, unit: unit, total: total, due: p.Clock.Mono().Add(interval)}
-}
-
-// Add counts n more units as done.
-func (m *Meter) Add(n int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.done += int64(n)
-	now := m.printer.Clock.Mono()
-	if now < m.due {
-		return
-	}
-	m.due = now.Add(interval)
-	line := m.step + ": " + m.unit(m.done)
-	if m.total > 0 {
-		line += fmt.Sprintf(" (%d%%)", min(m.done*100/m.total, 100))
-	}
-	fmt.Fprintln(m.printer.Err, line)
-}
-
-// Write counts the bytes of p, and never fails.
-func (m *Meter) Write(p []byte) (int, error) {
-	m.Add(len(p))
-	return len(p), nil
 }

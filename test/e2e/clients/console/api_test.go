@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/console"
+	"sigrun/internal/tools/shared/cmdline"
 )
 
 // running is a console in the test's process. Its clock stands still unless the test moves it.
@@ -21,12 +22,21 @@ type running struct {
 	clock *clock.Manual
 }
 
-func noVariables(string) string { return "" }
+// parse reads the arguments of sigrun console, without any variables.
+func parse(args ...string) (o console.Options, err error) {
+	env := &cmdline.Env{Getenv: func(string) string { return "" }}
+	cmd := env.Command(cmdline.Help{}, nil)
+	resolve := o.Define(cmd, env)
+	if err = cmd.ParseFlags(args); err == nil {
+		err = resolve(cmd.Flags().Args())
+	}
+	return o, err
+}
 
 // start takes the arguments of sigrun console.
 func start(t *testing.T, args ...string) *running {
 	t.Helper()
-	options, err := console.Parse(append([]string{"--listen", "127.0.0.1:0"}, args...), noVariables)
+	options, err := parse(append([]string{"--listen", "127.0.0.1:0"}, args...)...)
 	testkit.NoError(t, err)
 	manual := clock.NewManual(clock.Real.Wall())
 	options.Clock = manual

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/console"
 	"sigrun/test/harness"
 )
 
@@ -116,7 +115,7 @@ func TestSaveNowWithoutAStore(t *testing.T) {
 
 func TestMistakenBackupOptionsAreRejected(t *testing.T) {
 	for _, line := range []string{"--backups redis://:hunter2@db", "--backup-name shop", "--backups dir -s socket"} {
-		_, err := console.Parse(strings.Fields(line), noVariables)
+		_, err := parse(strings.Fields(line)...)
 		if err == nil || !strings.Contains(err.Error(), "--backups") || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want an error about --backups without the password", line, err)
 		}

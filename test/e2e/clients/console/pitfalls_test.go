@@ -11,7 +11,6 @@ import (
 
 	"sigrun/internal/base/version"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/console"
 	"sigrun/test/harness"
 )
 
@@ -265,7 +264,7 @@ func TestMistakenAddressesAreRefused(t *testing.T) {
 		"redis://:p@ss/w#rd@localhost:7000": "percent-encoded",
 		"7000":                              "localhost:7000",
 	} {
-		_, err := console.Parse([]string{address}, noVariables)
+		_, err := parse(address)
 		if err == nil || !strings.Contains(err.Error(), advice) {
 			t.Errorf("%s: got error %v, want %q", address, err, advice)
 		}

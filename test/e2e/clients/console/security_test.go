@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/console"
 	"sigrun/internal/tools/shared/gateway"
 	"sigrun/test/harness"
 )
@@ -225,7 +224,7 @@ func TestRule7HeadersAndDownloads(t *testing.T) {
 
 func TestRule8TLS(t *testing.T) {
 	for _, listen := range []string{":8379", "0.0.0.0:8379", "192.0.2.1:8379"} {
-		if _, err := console.Parse([]string{"--listen", listen}, noVariables); err == nil {
+		if _, err := parse("--listen", listen); err == nil {
 			t.Errorf("Parse accepted plain HTTP at %s, want an error", listen)
 		}
 	}
