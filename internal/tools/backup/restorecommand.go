@@ -69,7 +69,7 @@ func (o *restoreOptions) define(cmd *cobra.Command) {
 	set.IntVar(&o.request.Shard, "shard", 0, "only the slots that shard `N` had (default: each to DIR/shard-N)")
 
 	cmdline.Section(cmd, "Into a server")
-	set.StringArrayVar(&o.servers.Match, "match", nil, "only the keys that match this glob `PATTERN`; may be repeated. "+
+	set.StringArrayVar(&o.servers.Match, "match", nil, "only the keys that match this glob `PATTERN`; repeatable. "+
 		"With --match or --slots, all other keys stay, and --replace only overwrites")
 	set.BoolVar(&o.servers.KeepExisting, "keep-existing", false,
 		"with --match or --slots, restore only the keys that the target lacks")
