@@ -16,9 +16,12 @@ type Selection struct {
 	SourceDB, TargetDB int
 	// Match has glob patterns. A key has to match one, unless there are none.
 	Match []string
+	// Exclude has glob patterns for keys that nobody wants on the target. Unlike the keys that OneDB and Match leave
+	// out, they belong to no other application.
+	Exclude []string
 }
 
-// IsAll reports whether s selects all keys.
+// IsAll reports whether s stands for whole servers, even if it excludes some keys.
 func (s Selection) IsAll() bool { return !s.OneDB && len(s.Match) == 0 }
 
 // HasDB reports whether a database of the source may have selected keys.
@@ -29,7 +32,8 @@ func (s Selection) Has(db int, key string) bool { return s.HasDB(db) && s.matche
 
 func (s Selection) matches(key string) bool {
 	matchesKey := func(pattern string) bool { return glob.Match([]byte(pattern), []byte(key)) }
-	return len(s.Match) == 0 || slices.ContainsFunc(s.Match, matchesKey)
+	isWanted := len(s.Match) == 0 || slices.ContainsFunc(s.Match, matchesKey)
+	return isWanted && !slices.ContainsFunc(s.Exclude, matchesKey)
 }
 
 // TargetOf returns the target's database for a selected database of the source.
@@ -62,6 +66,9 @@ func (s Selection) String() string {
 	}
 	if len(s.Match) > 0 {
 		text += fmt.Sprintf(" that match %q", s.Match)
+	}
+	if len(s.Exclude) > 0 {
+		text += fmt.Sprintf(", except %q", s.Exclude)
 	}
 	return text
 }

@@ -203,7 +203,7 @@ func (p *Primary) isUnchanged(now *Primary) bool {
 // CheckInSync refuses a replica whose data may be of any age.
 func (p *Primary) CheckInSync() error {
 	if p.Info.IsReplica() && p.Info["master_link_status"] != "up" {
-		return fmt.Errorf("%s is not connected to its primary or not in sync, so its data may be old or missing", p.Addr)
+		return fmt.Errorf("%s is not connected to its primary or not in sync, so it may lack data", p.Addr)
 	}
 	return nil
 }
