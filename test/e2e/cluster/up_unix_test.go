@@ -77,8 +77,8 @@ func TestClusterUp(t *testing.T) {
 	o.expect(login+"PING", 1, "Could not connect")
 
 	says(up+" --shards 1 --port "+ports[0], "holds a cluster with other nodes", 1)
-	says(up+" --shards 0", "must give 1 to 100 nodes", 1)
-	says(up+" --port 60000", "from 1 to 65535", 1)
+	says(up+" --shards 0", "must give 1 to 100 nodes", 2)
+	says(up+" --port 60000", "from 1 to 65535", 2)
 	clusterUp(t, whole)
 	o.expect(login+"-c GET a", 0, "far")
 	o.expect(login+"-c GET {06S}", 0, "near")
