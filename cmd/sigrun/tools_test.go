@@ -215,7 +215,7 @@ func TestUsageAndVersions(t *testing.T) {
 		{"cluster up --help", 0, "cluster up [OPTION]"},
 		{"quorum up --help", 0, "quorum up [OPTION]"},
 		{"quorum export -h", 0, "quorum export DIR FILE"},
-		{"quorum down", 2, "up, shards, check"},
+		{"quorum down", 2, "up, status, shards, check"},
 		{"cluster down", 2, "Choose from up"},
 		{"cluster up now", 2, "unexpected argument"},
 		{"check-rdb -v", 0, "valkey-check-rdb v=9.1."},

@@ -39,7 +39,7 @@ func commandTree(env *cmdline.Env) *cobra.Command {
 With the deb and rpm packages, /usr/share/sigrun/quorum.conf is an example of a member's configuration.`,
 		Examples: "sigrun quorum up",
 	}, nil)
-	quorum.AddCommand(devservers.QuorumCommand(env, launchNode), reshard.Command(env))
+	quorum.AddCommand(devservers.QuorumCommand(env, launchNode), quorumtool.StatusCommand(env), reshard.Command(env))
 	quorum.AddCommand(quorumtool.Commands(env, vfs.OS(""))...)
 
 	help := helpCommand(env)

@@ -1,4 +1,4 @@
-// Package quorumtool is the subcommands of "sigrun quorum" that work on the folder of a member that is not running.
+// Package quorumtool is "sigrun quorum status", and the subcommands that work on the folder of a stopped member.
 package quorumtool
 
 import (
@@ -37,7 +37,7 @@ type tool struct {
 // subcommand gets an open folder, and the operands after it.
 type subcommand func(t tool, f *folder.Folder, args []string) error
 
-// Commands returns the subcommands of "quorum".
+// Commands returns the subcommands of "quorum" that work on a folder.
 func Commands(env *cmdline.Env, fsys vfs.FS) []*cobra.Command {
 	command := func(do subcommand, help cmdline.Help) *cobra.Command {
 		help.Statuses = cmp.Or(help.Statuses, "0 success, 2 failure or wrong usage")

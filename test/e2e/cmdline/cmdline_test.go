@@ -80,6 +80,7 @@ func TestJSON(t *testing.T) {
 		{"migrate verify " + from.Addr + " " + to.Addr, 1, `"step":"verify"`},
 		{"restore store --target " + to.Addr, 0, "3 keys"},
 		{"migrate shadow --duration 1ms " + from.Addr + " " + to.Addr + "/x", 2, "database"},
+		{"quorum status " + from.Addr, 1, "not a member"},
 		{"quorum check nothing", 2, "nothing"},
 		{"quorum shards", 2, "expected the address"},
 		{"quorum up --spare 1", 2, "needs --shards"},
