@@ -2,6 +2,7 @@ package backup
 
 import (
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -86,7 +87,25 @@ func TestS3(test *testing.T) {
 	_, err = api.StatObject(t.Context(), bucket, "db/notes", minio.StatObjectOptions{})
 	testkit.NoError(t, err)
 
+	t.wantVersionsRemoved(api)
+
 	t.run("backup", "list", "s3://missing").ends(1, "does not exist")
 	t.env = append(t.env, "AWS_SECRET_ACCESS_KEY=wrong-"+secret)
 	t.backup(n.Addr).ends(1, "signature")
+}
+
+// wantVersionsRemoved turns on versioning, and checks that --keep leaves nothing of an old backup.
+func (t *tool) wantVersionsRemoved(api *minio.Core) {
+	source := harness.Sigrun.Start(t)
+	testkit.NoError(t, api.EnableVersioning(t.Context(), bucket))
+	old, kept := t.addBackup(source), t.addBackup(source, "--keep", "1")
+	versions := map[string]int{} // by folder
+	query := minio.ListObjectsOptions{Prefix: "db/", Recursive: true, WithVersions: true}
+	for o := range api.ListObjectsIter(t.Context(), bucket, query) {
+		testkit.NoError(t, o.Err)
+		versions[path.Base(path.Dir(o.Key))]++
+	}
+	if versions[old] != 0 || versions[kept] != 2 {
+		t.Errorf("got the versions %v, want none of %s", versions, old)
+	}
 }

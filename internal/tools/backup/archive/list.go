@@ -105,14 +105,21 @@ func (b *Backup) inspect(ctx context.Context) error {
 	return nil
 }
 
+// Open is that of the store, except that a file which this user cannot get is a problem of its backup alone.
+func (s Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	f, err := s.Store.Open(ctx, name)
+	if errors.Is(err, vfs.ErrPermission) {
+		err = fmt.Errorf("%w: %w", ErrDenied, err)
+	}
+	return f, err
+}
+
 func (b *Backup) readManifest(ctx context.Context) (Manifest, error) {
 	f, err := b.store.Open(ctx, b.manifestPath())
-	switch {
-	case errors.Is(err, vfs.ErrNotExist): // another run is removing the backup
+	if errors.Is(err, vfs.ErrNotExist) { // another run is removing the backup
 		return Manifest{}, ErrUnfinished
-	case errors.Is(err, vfs.ErrPermission):
-		return Manifest{}, ErrDenied
-	case err != nil:
+	}
+	if err != nil {
 		return Manifest{}, err
 	}
 	defer f.Close()

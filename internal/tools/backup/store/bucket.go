@@ -3,23 +3,33 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
-
-	"sigrun/internal/sys/vfs"
 )
 
 // bucket is a Store in an S3-compatible service.
 type bucket struct {
-	api    *minio.Core
-	name   string
-	prefix string // empty, or ends in a slash
+	name    string
+	prefix  string // empty, or ends in a slash
+	options S3Options
+
+	host     string
+	settings minio.Options // all but the region
+	client   atomic.Pointer[client]
+
+	wasReached atomic.Bool
+	// hurryUntil is set when a request is given up, so that the cleaning up after it does not wait all over again.
+	hurryUntil clock.Atomic[clock.Mono]
+	hasWarned  sync.Once
 }
 
 // newBucket takes "bucket/prefix". Its errors do not quote that, in case somebody has put credentials there.
@@ -29,11 +39,8 @@ func newBucket(location string, o S3Options) (Store, error) {
 		return nil, errors.New("expected s3://bucket/prefix, with the credentials in AWS_ACCESS_KEY_ID and " +
 			"AWS_SECRET_ACCESS_KEY")
 	}
-	api, err := connect(o)
-	if err != nil {
-		return nil, err
-	}
-	return &bucket{api, name, strings.TrimLeft(path.Clean("/"+prefix)+"/", "/")}, nil
+	b := &bucket{name: name, prefix: strings.TrimLeft(path.Clean("/"+prefix)+"/", "/"), options: o}
+	return b, b.connect()
 }
 
 // String implements Store.
@@ -44,7 +51,7 @@ func (b *bucket) Put(ctx context.Context, name string, write func(io.Writer) err
 	u := &upload{ctx: ctx, bucket: b, key: b.prefix + name}
 	err := write(u)
 	if err == nil {
-		err = b.wrap("write", u.key, u.finish())
+		err = u.finish()
 	}
 	if err != nil {
 		u.abort()
@@ -54,53 +61,76 @@ func (b *bucket) Put(ctx context.Context, name string, write func(io.Writer) err
 
 // Open implements Store.
 func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	body, _, _, err := b.api.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	return body, b.wrap("open", b.prefix+name, err)
+	d := &download{ctx: ctx, bucket: b, key: b.prefix + name}
+	return d, b.do(ctx, "open", d.key, d.open)
 }
 
 // List implements Store. It leaves out unfinished uploads if the service does not show them to this user.
 func (b *bucket) List(ctx context.Context, wanted func(string) bool) (files []File, err error) {
+	isWanted := func(key string) bool { return wanted(path.Dir(strings.TrimPrefix(key, b.prefix))) }
 	add := func(key string, f File) {
-		f.Name = strings.TrimPrefix(key, b.prefix)
-		if wanted(path.Dir(f.Name)) {
+		if isWanted(key) {
+			f.Name = strings.TrimPrefix(key, b.prefix)
 			files = append(files, f)
 		}
 	}
-	for o := range b.api.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix, Recursive: true}) {
-		if o.Err != nil {
-			return nil, b.wrap("list", b.prefix, o.Err)
+	// The other folders may have millions of files, so ask only for the prefix that the wanted ones share.
+	var folders []string
+	err = b.each(ctx, minio.ListObjectsOptions{Prefix: b.prefix}, func(o minio.ObjectInfo) {
+		if strings.HasSuffix(o.Key, "/") && isWanted(o.Key) {
+			folders = append(folders, o.Key)
 		}
-		add(o.Key, File{Size: o.Size, Modified: o.LastModified})
+	})
+	if err == nil && len(folders) > 0 {
+		query := minio.ListObjectsOptions{Prefix: commonPrefix(folders), Recursive: true}
+		if s3utils.IsS3ExpressBucket(b.name) { // takes only whole folders
+			query.Prefix = b.prefix
+		}
+		err = b.each(ctx, query, func(o minio.ObjectInfo) { add(o.Key, File{Size: o.Size, Modified: o.LastModified}) })
 	}
-	for u := range b.api.ListIncompleteUploads(ctx, b.name, b.prefix, true) {
-		if u.Err == nil {
+	if err != nil {
+		return nil, err
+	}
+	complete := len(files)
+	_ = b.do(ctx, "list", b.prefix, func(api *minio.Core) error {
+		files = files[:complete]
+		for u := range api.ListIncompleteUploads(ctx, b.name, b.prefix, true) {
+			if u.Err != nil {
+				return u.Err
+			}
 			add(u.Key+Unfinished, File{Modified: u.Initiated, uploadID: u.UploadID})
 		}
-	}
+		return nil
+	})
 	return files, context.Cause(ctx)
 }
 
-// Remove implements Store.
-func (b *bucket) Remove(ctx context.Context, f File) (err error) {
-	key := b.prefix + f.Name
-	if f.uploadID != "" {
-		err = b.api.AbortMultipartUpload(ctx, b.name, strings.TrimSuffix(key, Unfinished), f.uploadID)
-	} else {
-		err = b.api.RemoveObject(ctx, b.name, key, minio.RemoveObjectOptions{})
+func commonPrefix(keys []string) string {
+	prefix, last := slices.Min(keys), slices.Max(keys)
+	for !strings.HasPrefix(last, prefix) {
+		prefix = prefix[:len(prefix)-1]
 	}
-	return unlessMissing(b.wrap("remove", key, err))
+	return prefix
 }
 
-// missingCodes are the errors of a service that mean vfs.ErrNotExist.
-var missingCodes = []string{"NoSuchKey", "NoSuchUpload"}
-
-// wrap adds the operation and the URL to an error.
-func (b *bucket) wrap(operation, key string, err error) error {
-	if err == nil {
-		return nil
+// each visits the entries of a listing. After a failure it goes on with the page that has failed.
+func (b *bucket) each(ctx context.Context, query minio.ListObjectsOptions, visit func(minio.ObjectInfo)) (err error) {
+	for hasMore := true; hasMore && err == nil; {
+		start := query.StartAfter
+		err = b.do(ctx, "list", query.Prefix, func(api *minio.Core) error {
+			for o := range api.ListObjectsIter(ctx, b.name, query) {
+				if o.Err != nil && query.StartAfter == start {
+					return o.Err
+				}
+				if o.Err != nil { // the pages so far are progress, so the timeout starts anew
+					return nil
+				}
+				visit(o)
+				query.StartAfter = max(query.StartAfter, o.Key)
+			}
+			hasMore = false
+			return ctx.Err() // the library just ends the listing then
+		})
 	}
-	if slices.Contains(missingCodes, minio.ToErrorResponse(err).Code) {
-		err = vfs.ErrNotExist
-	}
-	return fmt.Errorf("%s s3://%s/%s: %w", operation, b.name, key, err)
+	return err
 }

@@ -27,6 +27,7 @@ type upload struct {
 	pending []byte // at most partSize
 	id      string // "" before the first part
 	parts   []minio.CompletePart
+	size    int64 // of the parts
 }
 
 // Write implements io.Writer.
@@ -34,7 +35,7 @@ func (u *upload) Write(p []byte) (written int, err error) {
 	for written < len(p) {
 		if len(u.pending) == partSize {
 			if err := u.sendPart(); err != nil {
-				return written, u.bucket.wrap("write", u.key, err)
+				return written, err
 			}
 		}
 		n := min(len(p)-written, partSize-len(u.pending))
@@ -50,37 +51,55 @@ func (u *upload) body() (*bytes.Reader, string) {
 	return bytes.NewReader(u.pending), base64.StdEncoding.EncodeToString(sum[:])
 }
 
-func (u *upload) sendPart() (err error) {
-	b := u.bucket
-	if u.id == "" {
-		if u.id, err = b.api.NewMultipartUpload(u.ctx, b.name, u.key, minio.PutObjectOptions{}); err != nil {
+func (u *upload) do(request func(*minio.Core) error) error {
+	return u.bucket.do(u.ctx, "write", u.key, request)
+}
+
+func (u *upload) sendPart() error {
+	return u.do(func(api *minio.Core) (err error) {
+		if u.id == "" {
+			if u.id, err = api.NewMultipartUpload(u.ctx, u.bucket.name, u.key, minio.PutObjectOptions{}); err != nil {
+				return err
+			}
+		}
+		number := len(u.parts) + 1
+		body, sum := u.body()
+		options := minio.PutObjectPartOptions{Md5Base64: sum}
+		part, err := api.PutObjectPart(u.ctx, u.bucket.name, u.key, u.id, number, body, body.Size(), options)
+		if err != nil {
 			return err
 		}
-	}
-	number := len(u.parts) + 1
-	body, sum := u.body()
-	options := minio.PutObjectPartOptions{Md5Base64: sum}
-	part, err := b.api.PutObjectPart(u.ctx, b.name, u.key, u.id, number, body, body.Size(), options)
-	if err != nil {
-		return err
-	}
-	u.parts = append(u.parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
-	u.pending = u.pending[:0]
-	return nil
+		u.parts = append(u.parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
+		u.size += body.Size()
+		u.pending = u.pending[:0]
+		return nil
+	})
 }
 
 func (u *upload) finish() error {
 	b := u.bucket
 	if u.id == "" {
-		body, sum := u.body()
-		_, err := b.api.PutObject(u.ctx, b.name, u.key, body, body.Size(), sum, "", minio.PutObjectOptions{})
-		return err
+		return u.do(func(api *minio.Core) error {
+			body, sum := u.body()
+			_, err := api.PutObject(u.ctx, b.name, u.key, body, body.Size(), sum, "", minio.PutObjectOptions{})
+			return err
+		})
 	}
 	if err := u.sendPart(); err != nil {
 		return err
 	}
-	_, err := b.api.CompleteMultipartUpload(u.ctx, b.name, u.key, u.id, u.parts, minio.PutObjectOptions{})
-	return err
+	return u.do(func(api *minio.Core) error {
+		_, err := api.CompleteMultipartUpload(u.ctx, b.name, u.key, u.id, u.parts, minio.PutObjectOptions{})
+		if minio.ToErrorResponse(err).Code != "NoSuchUpload" {
+			return err
+		}
+		// An attempt whose reply was lost may have completed the upload.
+		object, failure := api.StatObject(u.ctx, b.name, u.key, minio.StatObjectOptions{})
+		if failure != nil || object.Size == u.size {
+			return failure
+		}
+		return err
+	})
 }
 
 // abort frees the parts. If that fails, List shows them as unfinished.
@@ -90,5 +109,5 @@ func (u *upload) abort() {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), abortTimeout)
 	defer cancel()
-	_ = u.bucket.api.AbortMultipartUpload(ctx, u.bucket.name, u.key, u.id)
+	_ = u.bucket.abort(ctx, u.key, u.id)
 }
