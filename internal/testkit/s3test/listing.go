@@ -17,6 +17,15 @@ type entry struct {
 	VersionID    string `xml:"VersionId,omitempty"`
 	Size         int
 	LastModified time.Time
+	StorageClass string
+}
+
+func (v *version) entry(key string) entry {
+	e := entry{Key: key, Size: len(v.content), LastModified: v.modified, StorageClass: "STANDARD"}
+	if v.isArchived {
+		e.StorageClass = "GLACIER"
+	}
+	return e
 }
 
 func (s *Server) listObjects(w http.ResponseWriter, r request) {
@@ -46,7 +55,7 @@ func (s *Server) listObjects(w http.ResponseWriter, r request) {
 		if isInFolder {
 			page.CommonPrefixes = append(page.CommonPrefixes, commonPrefix{key})
 		} else {
-			page.Contents = append(page.Contents, entry{Key: key, Size: len(v.content), LastModified: v.modified})
+			page.Contents = append(page.Contents, v.entry(key))
 		}
 		last = key
 	}
@@ -58,7 +67,8 @@ func (s *Server) listVersions(w http.ResponseWriter, r request) {
 	var page struct{ DeleteMarker, Version []entry }
 	for _, key := range s.keys(r.FormValue("prefix")) {
 		for _, v := range slices.Backward(s.versions[key]) {
-			e := entry{key, v.id, len(v.content), v.modified}
+			e := v.entry(key)
+			e.VersionID = v.id
 			if v.isMarker {
 				page.DeleteMarker = append(page.DeleteMarker, e)
 			} else {

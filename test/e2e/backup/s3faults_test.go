@@ -2,6 +2,7 @@ package backup
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
@@ -71,6 +72,7 @@ func TestKeepDoesNotCountASnapshotInGlacier(test *testing.T) {
 	service, source := t.useFakeS3(s3test.Options{}), fill(harness.Sigrun.Start(t), classicData)
 	good, cold := t.addBackup(source), t.addBackup(source)
 	service.Archive(cold+"/shard", true)
+	t.run("backup", "list", t.store).ends(0, "Glacier")
 	t.restore("--dir", t.TempDir()).ends(1, "Glacier")
 	t.backup(source.Addr, "--keep", "2").ends(0, cold+" does not count toward --keep")
 	if len(service.Stored(good)) != 2 || len(service.Stored(cold)) != 2 {
@@ -95,7 +97,11 @@ func TestBackupOutlastsTroubleInS3(test *testing.T) {
 func TestInterruptWhileS3Throttles(test *testing.T) {
 	t := newTool(test)
 	service, source := t.useFakeS3(s3test.Options{}), harness.Sigrun.Start(t)
-	service.Inject("GetObject", "", s3test.SlowDown)
+	service.Inject("GetObject", "shard", s3test.SlowDown)
+	service.Inject("GetObject", "manifest", s3test.InTurn(s3test.SlowDown,
+		func(http.ResponseWriter, *http.Request, func() *httptest.ResponseRecorder) {
+			t.Error("the cleaning up has begun to wait anew")
+		}))
 	p := t.backup(source.Addr, "--timeout", "1h")
 	harness.Await(t, "a second attempt", func() bool { return service.Count("GetObject") > 1 })
 	p.Signal(os.Interrupt)

@@ -102,6 +102,13 @@ func (b *Backup) inspect(ctx context.Context) error {
 			return b.damaged(i, fmt.Sprintf("has %d bytes instead of %d", size, shard.Size))
 		}
 	}
+	if i := slices.IndexFunc(b.files, func(f store.File) bool { return f.Cold }); i >= 0 {
+		f, err := b.store.Open(ctx, b.files[i].Name)
+		if err != nil {
+			return unlessGone(err)
+		}
+		f.Close()
+	}
 	return nil
 }
 
@@ -114,13 +121,18 @@ func (s Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return f, err
 }
 
+// unlessGone returns ErrUnfinished if a listed file is missing, because another run is removing the backup then.
+func unlessGone(err error) error {
+	if errors.Is(err, vfs.ErrNotExist) {
+		return ErrUnfinished
+	}
+	return err
+}
+
 func (b *Backup) readManifest(ctx context.Context) (Manifest, error) {
 	f, err := b.store.Open(ctx, b.manifestPath())
-	if errors.Is(err, vfs.ErrNotExist) { // another run is removing the backup
-		return Manifest{}, ErrUnfinished
-	}
 	if err != nil {
-		return Manifest{}, err
+		return Manifest{}, unlessGone(err)
 	}
 	defer f.Close()
 	content, err := io.ReadAll(io.LimitReader(f, maxManifest))

@@ -86,7 +86,10 @@ func (b *bucket) List(ctx context.Context, wanted func(string) bool) (files []Fi
 		if s3utils.IsS3ExpressBucket(b.name) { // takes only whole folders
 			query.Prefix = b.prefix
 		}
-		err = b.each(ctx, query, func(o minio.ObjectInfo) { add(o.Key, File{Size: o.Size, Modified: o.LastModified}) })
+		err = b.each(ctx, query, func(o minio.ObjectInfo) {
+			isCold := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
+			add(o.Key, File{Size: o.Size, Modified: o.LastModified, Cold: isCold})
+		})
 	}
 	if err != nil {
 		return nil, err

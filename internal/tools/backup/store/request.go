@@ -38,7 +38,7 @@ func (b *bucket) do(ctx context.Context, operation, key string, request func(*mi
 		now := clock.Real.Mono()
 		if deadline == 0 {
 			deadline = now.Add(b.options.Timeout)
-			if errors.Is(err, os.ErrDeadlineExceeded) { // the failure began with the silence
+			if isSilence(err) { // the failure began with the silence
 				deadline = deadline.Add(-b.options.silence())
 			}
 		}
@@ -59,8 +59,8 @@ func (b *bucket) do(ctx context.Context, operation, key string, request func(*mi
 // transientCodes come with the status 400, or with 200 at the end of an upload.
 var transientCodes = []string{"InternalError", "SlowDown", "RequestTimeout", "KMS.ThrottlingException"}
 
-// isTransient reports whether another attempt may succeed. As long as the service has never been reached, a failure to
-// connect or to get credentials is most likely a wrong setting.
+// isTransient reports whether another attempt may succeed. As long as the service has never been reached, a refused
+// connection or a lack of credentials is most likely a wrong setting.
 func (b *bucket) isTransient(err error) bool {
 	if reply, ok := err.(minio.ErrorResponse); ok {
 		status := reply.StatusCode
@@ -69,7 +69,12 @@ func (b *bucket) isTransient(err error) bool {
 			slices.Contains(transientCodes, reply.Code)
 	}
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return b.wasReached.Load() && !isUntrusted && !errors.Is(err, http.ErrSchemeMismatch)
+	return isSilence(err) || b.wasReached.Load() && !isUntrusted && !errors.Is(err, http.ErrSchemeMismatch)
+}
+
+// isSilence reports whether connecting, reading or writing has timed out.
+func isSilence(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // explain gives the errors that concern a single object the meaning that they have in a folder.

@@ -16,7 +16,8 @@ import (
 type Store interface {
 	// Put stores what write produces. The file appears whole and durable, or not at all.
 	Put(ctx context.Context, name string, write func(io.Writer) error) error
-	// Open returns the content of a file, or an error that is vfs.ErrNotExist. The caller closes it.
+	// Open returns the content of a file, which the caller closes. The error is vfs.ErrNotExist or vfs.ErrPermission
+	// if it concerns this file alone.
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	// List returns the files in the wanted folders, in no order.
 	List(ctx context.Context, wanted func(folder string) bool) ([]File, error)
@@ -36,6 +37,8 @@ type File struct {
 	Modified time.Time // by the store's clock; may be zero if the file is unfinished
 	// Denied marks an entry for a whole folder that this user may not list. Name then ends in a slash.
 	Denied bool
+	// Cold marks a file in a storage class such as Glacier, which opens only while a copy has been fetched from there.
+	Cold bool
 
 	uploadID string // set for an unfinished S3 multipart upload
 }
