@@ -46,7 +46,7 @@ type client struct {
 func (b *bucket) connect() error {
 	o := b.options
 	if o.Warn == nil {
-		b.options.Warn = report.Printer{Err: os.Stderr}.Warn
+		b.options.Warn = report.New(os.Stdout, os.Stderr).Warn
 	}
 	const amazon = "https://s3.amazonaws.com"
 	text := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
