@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"sigrun/internal/base/crc64"
 )
@@ -154,3 +156,34 @@ func withoutKeyMeta(p []byte, version int) (rest []byte, ok bool) {
 
 // foreign reports whether version is one of Redis 7.4 or later.
 func foreign(version int) bool { return version >= firstForeign && version <= lastForeign }
+
+// PlainSize returns how many bytes the body of a payload would have if none of its strings were compressed.
+func PlainSize(typ byte, body []byte) (int64, error) {
+	r := NewBytesReader(body)
+	r.skimming = true
+	err := Skip(r, typ)
+	return r.Offset() + r.saved, err
+}
+
+// WithoutEntries returns the payload of a stream as if its entries had yet to be added: all that XADD and XSETID cannot
+// bring about, such as the pending entries of its groups. ok is false for any other payload.
+func WithoutEntries(payload []byte) (_ []byte, ok bool) {
+	typ, body, err := ParseDump(payload, DumpOptions{Relaxed: true})
+	if err != nil || !strings.HasPrefix(TypeName(typ), "stream") {
+		return nil, false
+	}
+	numbers := 7 // the length, and the IDs of the last, the first and the highest deleted entry
+	if typ == TypeStream {
+		numbers = 3
+	}
+	r := NewBytesReader(body)
+	r.skimming = true
+	if r.counted(skipString, skipString) != nil || r.SkipLens(uint64(numbers)) != nil {
+		return nil, false
+	}
+	zeros := make([]byte, 1+numbers) // with the number of nodes
+	footer := len(payload) - dumpFooterLen
+	code := payload[footer-len(body)-1]
+	empty := slices.Concat([]byte{code}, zeros, body[r.Offset():])
+	return AppendDumpFooterFor(empty, 0, PayloadVersion(string(payload[footer:]))), true
+}

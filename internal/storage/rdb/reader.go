@@ -40,7 +40,8 @@ type Reader struct {
 	base   int64 // offset of buf[0]
 	srcErr error // the error or io.EOF that src returned
 
-	skimming bool // SkipString does not look into compressed strings; Reset clears it
+	saved    int64 // how many bytes compression has saved in the strings that SkipString has passed
+	skimming bool  // SkipString does not look into compressed strings; Reset clears it
 
 	summing bool
 	summed  int // buf[:summed] is in crc

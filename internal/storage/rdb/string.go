@@ -162,6 +162,7 @@ func (r *Reader) SkipString() error {
 	if err != nil {
 		return err
 	}
+	r.saved += int64(n) - int64(size)
 	p, err := r.Bytes(size)
 	if err != nil || r.skimming {
 		return err

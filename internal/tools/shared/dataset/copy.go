@@ -91,8 +91,28 @@ func Restore(ctx context.Context, target *remote.Conn, version int, values []Val
 			return v.failure(err)
 		}
 		commands[i] = v.command(keepExisting)
+		if !isLarge(v.Payload, version) {
+			continue
+		}
+		// The same key may come twice, so the order has to stay.
+		if err := sendAll(ctx, target, values[:i], commands[:i]); err != nil {
+			return err
+		}
+		if err = v.restoreInPieces(ctx, target, keepExisting); remote.Unavailable(err) {
+			err = sendAll(ctx, target, values[i:], commands[i:i+1]) // the user or the server may have only RESTORE
+		} else if err != nil {
+			err = v.failure(err)
+		}
+		if err != nil {
+			return err
+		}
+		return Restore(ctx, target, version, values[i+1:], keepExisting)
 	}
+	return sendAll(ctx, target, values, commands)
+}
 
+// sendAll sends the command for each value.
+func sendAll(ctx context.Context, target *remote.Conn, values []Value, commands []remote.Command) error {
 	replies, err := sendRetryingOOM(ctx, target, commands)
 	for i, reply := range replies {
 		if reply.Err != nil && !remote.Refused(reply.Err, "BUSYKEY") {

@@ -18,15 +18,16 @@ type rig struct {
 	from, to *harness.Node
 }
 
+func connect(t *testing.T, n *harness.Node) *remote.Conn {
+	conn := &remote.Conn{Endpoint: client.Endpoint{Addr: n.Addr}, Timeout: time.Minute}
+	t.Cleanup(conn.Close)
+	return conn
+}
+
 func newRig(t *testing.T) *rig {
 	t.Parallel()
-	connect := func(n *harness.Node) *remote.Conn {
-		conn := &remote.Conn{Endpoint: client.Endpoint{Addr: n.Addr}, Timeout: time.Minute}
-		t.Cleanup(conn.Close)
-		return conn
-	}
 	r := &rig{from: harness.Sigrun.Start(t), to: harness.Sigrun.Start(t)}
-	r.Source, r.Target = connect(r.from), connect(r.to)
+	r.Source, r.Target = connect(t, r.from), connect(t, r.to)
 	return r
 }
 

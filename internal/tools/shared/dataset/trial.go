@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"sigrun/internal/base/hashslot"
@@ -57,14 +56,40 @@ func (t *Trial) TryKeys(ctx context.Context, source *remote.Conn, db int, keys [
 		if err != nil {
 			return 0, err
 		}
-		if err := t.tryValues(ctx, values); err != nil {
-			return 0, err
-		}
+		var whole []dumped
 		for _, v := range values {
 			bytes += int64(len(v.payload))
+			if !isLarge(v.payload, t.version) || !t.takesPieces(ctx, v) {
+				whole = append(whole, v)
+			}
+		}
+		if err := t.tryValues(ctx, whole); err != nil {
+			return 0, err
 		}
 	}
 	return bytes, nil
+}
+
+// takesPieces reports whether the target has the commands that build a large value, and allows them. It queues one of
+// each in a transaction that it discards.
+func (t *Trial) takesPieces(ctx context.Context, v dumped) bool {
+	name := nameAfter(v.key, t.name, t.slots)
+	commands := []remote.Command{{"EXISTS", name}, {"PEXPIREAT", name, "1"}, {"RENAME", name, name}, {"UNLINK", name}}
+	err := eachPiece(v.payload, name, func(piece []remote.Command) error {
+		for _, command := range piece {
+			if !slices.ContainsFunc(commands, func(c remote.Command) bool { return c[0] == command[0] }) {
+				commands = append(commands, command)
+			}
+		}
+		return nil
+	})
+	if _, refusal := t.target.Do(ctx, "MULTI"); err != nil || refusal != nil { // the commands must not run
+		return false
+	}
+	defer t.target.Close()
+	replies, err := t.target.Pipeline(ctx, commands...)
+	isRefused := func(r client.Reply) bool { return r.Err != nil && !remote.Refused(r.Err, "OOM") }
+	return err == nil && !slices.ContainsFunc(replies, isRefused)
 }
 
 // dump returns those keys that are still worth trying.
@@ -132,22 +157,12 @@ func (t *Trial) tryValues(ctx context.Context, values []dumped) error {
 const restoreWhenFull = "#!lua flags=allow-oom\nreturn redis.pcall('RESTORE', KEYS[1], 1, ARGV[1], 'ABSTTL')"
 
 func (t *Trial) restoreCommand(v dumped) remote.Command {
-	key := t.unusedKey(v.key)
+	// The key itself will not do: if it exists, RESTORE either deletes it or does not look at the value.
+	key := nameAfter(v.key, t.name, t.slots)
 	if t.full {
 		return remote.Command{"EVAL", restoreWhenFull, "1", key, v.payload}
 	}
 	return remote.Command{"RESTORE", key, "1", v.payload, "ABSTTL"}
-}
-
-// unusedKey returns a name that begins with key, because ACL rules go by prefixes, and that the target serves. The key
-// itself will not do: if it exists, RESTORE either deletes it or does not look at the value.
-func (t *Trial) unusedKey(key string) string {
-	for n := 0; ; n++ {
-		name := key + ":" + t.name + ":" + strconv.Itoa(n)
-		if t.slots == nil || t.slots.Has(hashslot.Slot([]byte(name))) {
-			return name
-		}
-	}
 }
 
 // explainHangUp names the value that has probably made the target close the connection, because it is too large.
