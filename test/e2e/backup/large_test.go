@@ -2,9 +2,9 @@ package backup
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"testing"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
@@ -15,7 +15,7 @@ func TestQueueLargerThanMaxmemory(test *testing.T) {
 	t := newTool(test)
 	const jobs, perCommand = 100_000, 500
 	kind := harness.Sigrun.With("maxmemory 40mb", "repl-diskless-sync-delay 0")
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rng.New(1)
 	words := make([]string, 1000) // too many for LZF, with which a payload is compressed
 	for i := range words {
 		words[i] = fmt.Sprintf("%016x", random.Uint64())
@@ -26,7 +26,7 @@ func TestQueueLargerThanMaxmemory(test *testing.T) {
 		for id := first; id < first+perCommand; id++ {
 			job := fmt.Appendf(nil, `{"id":%d,"text":"`, id)
 			for len(job) < 1000 {
-				job = append(job, words[random.IntN(len(words))]+" "...)
+				job = append(job, words[random.Uint64n(1000)]+" "...)
 			}
 			command = append(command, string(job)+`"}`)
 		}

@@ -116,7 +116,7 @@ func (c *Conn) loginFailure(ctx context.Context, err error) error {
 		if outage := c.Endpoint.GroupOutage(ctx); outage != "" {
 			return Markf(ErrNotReady, "cannot log in to %s: %s", c.Addr, outage)
 		}
-		return Markf(ErrDisconnected, "cannot log in: %v; check the port, and whether it needs TLS (--tls, --cert)", err)
+		return Markf(ErrDisconnected, "cannot log in: %v; check the port, and whether it needs TLS (--tls)", err)
 	case ctx.Err() != nil:
 		return err
 	}
