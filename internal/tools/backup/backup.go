@@ -29,7 +29,9 @@ type Job struct {
 	Name     string        // the source's name in the store; "" derives it from the address
 	Keep     int           // number of good backups of this source to keep; 0 for all
 	MaxPause time.Duration // how long the writes of a cluster may wait; at least a millisecond
-	Out      report.Printer
+	// AcceptsLoss ends all doubts about what the source may have lost before each of the backups.
+	AcceptsLoss bool
+	Out         report.Printer
 	// Reload, unless nil, returns Source with its password and certificates read anew. A job that keeps running calls
 	// it before it connects, from any goroutine.
 	Reload func() (deployment.Seed, error)
@@ -60,10 +62,13 @@ func (j Job) take(
 	if err != nil {
 		return nil, "", err
 	}
-	b.Source, b.SegmentTime = j.Source.Addr, j.segmentTime.Milliseconds()
+	b.Source, b.SegmentTime, b.AcceptsLoss = j.Source.Addr, j.segmentTime.Milliseconds(), j.AcceptsLoss
 	err = j.writeShards(ctx, b, from, maxWait)
 	if err == nil {
 		err = check(b)
+	}
+	if err == nil && j.segmentTime > 0 {
+		err = b.BeginHeads(ctx)
 	}
 	total := b.Total()
 	if err == nil {
@@ -180,8 +185,8 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Durati
 		j.Out.Warn("%s does not count toward --keep, because it is %v", b.ID, b.Problem)
 	}
 	for _, b := range pruned.Spared {
-		j.Out.Warn("keeping %s (%s), because the source or one of its shards has since lost more than half "+
-			"of its keys; if that was intended, delete this backup manually", b.ID, report.Keys(b.Total().Keys))
+		j.Out.Warn("keeping %s (%s), because the source may have lost data around then; see backup verify, and "+
+			"--accept-loss", b.ID, report.Keys(b.Total().Keys))
 	}
 	for _, b := range pruned.Foreign {
 		j.Out.Warn("cannot remove the old backup %s: permission denied", b.ID)

@@ -43,6 +43,8 @@ func (o *takeOptions) define(cmd *cobra.Command) {
 	set := cmd.Flags()
 	set.DurationVar(&o.every, "every", 0, "keep running, and repeat after each `DURATION`, such as 1h")
 	set.IntVar(&o.job.Keep, "keep", 0, "keep the newest `N` intact backups of this source, and delete older ones")
+	set.BoolVar(&o.job.AcceptsLoss, "accept-loss", false,
+		"give up what the source has lost before this backup, so that restore, verify and --keep stop guarding it")
 	set.DurationVar(&o.job.MaxPause, "max-pause", DefaultMaxPause, "the longest `DURATION` to pause a cluster's writes")
 	set.BoolVar(&o.follows, "follow", false,
 		"keep running, and archive every write; needs repl-timestamps yes, and --every defaults to 24h")

@@ -17,31 +17,6 @@ import (
 	"sigrun/internal/tools/shared/report"
 )
 
-func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
-	at := func(d time.Duration) int64 { return d.Milliseconds() }
-	for _, c := range []struct {
-		end, downSince, segmentTime time.Duration
-		isComplete                  bool
-	}{
-		{end: time.Hour - 10*time.Second, isComplete: true},
-		{end: time.Minute},
-		{end: 55 * time.Minute, segmentTime: 5 * time.Minute, isComplete: true},
-		{end: 50 * time.Minute, segmentTime: 5 * time.Minute},
-		{end: time.Minute, downSince: time.Minute + 3*time.Second, isComplete: true},
-		{end: time.Minute, downSince: 30 * time.Minute},
-	} {
-		coordinator := &archive.ShardState{DownSince: map[int]int64{2: at(c.downSince)}}
-		coordinator.Owner, coordinator.Time = 1, at(time.Hour)
-		p := plan{states: []*archive.ShardState{coordinator},
-			parts: []*archive.Part{&coordinator.Part, {Owner: 2, Time: at(c.end)}}}
-		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: coordinator.Time}}}}
-		p.history.backups = []*archive.Backup{{Manifest: archive.Manifest{SegmentTime: at(c.segmentTime)}}}
-		if err := p.checkEnds(); (err == nil) != c.isComplete {
-			t.Errorf("%+v: checkEnds = %v, want success: %v", c, err, c.isComplete)
-		}
-	}
-}
-
 func TestSelectionOfSlotsDoesNotHideAStaleArchive(t *testing.T) {
 	s := Selection{Out: report.Printer{Out: io.Discard, Err: io.Discard, Clock: clock.Real}}
 	s.Store.Store = store.Folder{FS: vfs.NewMem(), Path: "/"}
@@ -57,7 +32,13 @@ func TestSelectionOfSlotsDoesNotHideAStaleArchive(t *testing.T) {
 	testkit.NoError(t, archive.NewStream(s.Store, "main", 2, now).Put(t.Context(), segment, segment.Encode(content)))
 
 	for name, r := range map[string]Request{"all": {}, "--shard": {Shard: 1}, "--slots": {Slots: hashslot.All()}} {
-		if _, err := s.plan(t.Context(), r); err == nil || !strings.Contains(err.Error(), "was running until") {
+		// The whole cluster may have gone down at once.
+		testkit.NoError(t, s.Store.PutHead(t.Context(), "main", 1, archive.Head{LostAt: now.UnixMilli()}))
+		if _, err := s.plan(t.Context(), r); err != nil {
+			t.Errorf("%s, if no shard went on: %v", name, err)
+		}
+		testkit.NoError(t, s.Store.PutHead(t.Context(), "main", 1, archive.Head{LostAt: now.UnixMilli() - 1}))
+		if _, err := s.plan(t.Context(), r); err == nil || !strings.Contains(err.Error(), "while others went on") {
 			t.Errorf("%s: got %v, want a refusal", name, err)
 		}
 		r.Latest = true

@@ -128,8 +128,8 @@ func (s *supervisor) startKnownShards() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.archiverOf(deployment.Coordinator)
-	for _, b := range s.earlier.recent() {
-		if !b.IsPartial() && b.Problem == nil {
+	for _, b := range archive.Recent(s.earlier.backups) {
+		if !b.IsPartial() {
 			now := s.Out.Clock.Wall().Time()
 			s.lastBackup = now.Add(-max(now.Sub(b.Time), 0)) // a wrong clock must not stop the schedule
 		}
@@ -241,29 +241,11 @@ func (s *supervisor) backUp(
 	if b.IsPartial() {
 		return nil
 	}
-	span, err := s.retention(ctx, b)
-	if err == nil {
-		err = s.prune(ctx, b, span)
-	}
-	if err != nil && ctx.Err() == nil {
+	// Counting backups is not enough, because the bases that fill gaps would push out the scheduled ones.
+	if err := s.prune(ctx, b, time.Duration(s.Keep-1)*s.interval); err != nil && ctx.Err() == nil {
 		s.Out.Warn("%v", err)
 	}
 	return nil
-}
-
-// retention returns how far the backups have to reach back from the newest one. Counting them is not enough, because
-// the bases that fill gaps would push out the scheduled backups.
-func (s *supervisor) retention(ctx context.Context, newest *archive.Backup) (time.Duration, error) {
-	if s.Keep != 1 {
-		return time.Duration(s.Keep-1) * s.interval, nil
-	}
-	// A server that has started over may have lost its data, so the old history gets one interval even with --keep 1.
-	h, err := s.readStore(ctx)
-	isRecent := func(b historyBreak) bool { return newest.Time.Sub(b.next().Time) < s.interval }
-	if slices.ContainsFunc(h.allBreaks(), isRecent) {
-		return s.interval, err
-	}
-	return 0, err
 }
 
 func (s *supervisor) noteBackup(b *archive.Backup) {

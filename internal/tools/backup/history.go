@@ -68,23 +68,12 @@ func (s Selection) history(ctx context.Context, backups []*archive.Backup, needs
 	return history{}, restore.Explain(last, last.Problem)
 }
 
-// recent returns the newest intact backup of all shards, if there is one, and the bases of single shards since then.
-func (h history) recent() []*archive.Backup {
-	intact := slices.DeleteFunc(slices.Clone(h.backups), func(b *archive.Backup) bool { return b.Problem != nil })
-	for i, b := range slices.Backward(intact) {
-		if !b.IsPartial() {
-			return intact[i:]
-		}
-	}
-	return intact
-}
-
-// recentPeriods returns the period that begins with the newest base of each shard in recent, by the shard's number.
-func (h history) recentPeriods() map[int]archive.Period {
+// periodsOf returns the period that begins with the newest base of each shard in backups, by the shard's number.
+func (h history) periodsOf(backups []*archive.Backup) map[int]archive.Period {
 	byShard := map[int]archive.Period{}
-	for _, b := range h.recent() {
+	for _, b := range backups {
 		for _, base := range b.Alone() {
-			byShard[base.ShardNumber()] = h.extend(base)
+			byShard[base.ShardNumber()] = archive.Extend(base, h.periods)
 		}
 	}
 	return byShard
@@ -108,16 +97,6 @@ func (h history) from(b *archive.Backup) history {
 	return narrow
 }
 
-// extend returns the period that begins with a base from Backup.Alone. That is the base itself if no stream holds it.
-func (h history) extend(base archive.Period) archive.Period {
-	for _, p := range h.periods {
-		if p.Base == base.Base && p.Shard == base.Shard {
-			return p
-		}
-	}
-	return base
-}
-
 // of returns the periods of the shard with a number.
 func (h history) of(shard int) []archive.Period {
 	return slices.DeleteFunc(slices.Clone(h.periods), func(p archive.Period) bool { return p.ShardNumber() != shard })
@@ -135,7 +114,8 @@ func (h history) shards() (numbers []int) {
 // latest returns the period that leads to the last data of each present shard. gaps has an error for each shard with
 // archived writes that no backup leads to. Such a shard gets no period.
 func (h history) latest() (periods []archive.Period, gaps error) {
-	recent, byShard := h.recent(), h.recentPeriods()
+	recent := archive.Recent(h.backups)
+	byShard := h.periodsOf(recent)
 	newestStream := map[int]*archive.Stream{}
 	for _, stream := range h.streams {
 		newestStream[stream.Shard] = stream
@@ -144,7 +124,7 @@ func (h history) latest() (periods []archive.Period, gaps error) {
 		stream := newestStream[number]
 		p, hasBase := byShard[number]
 		hasLeft := !hasBase && len(recent) > 0 && stream.LastTime() < recent[0].Time.UnixMilli()
-		if hasLeft || hasBase && !goesBeyond(stream, p) {
+		if hasLeft || hasBase && !stream.GoesBeyond(p) {
 			continue
 		}
 		// The newest base is of no use if it comes from a replica that lags, for example. An older one may do.
@@ -168,7 +148,7 @@ func (h history) resumable(shard int) (p archive.Period, ok bool) {
 	if periods := h.of(shard); len(periods) > 0 {
 		p, ok = periods[len(periods)-1], true
 	}
-	for _, b := range h.recent() {
+	for _, b := range archive.Recent(h.backups) {
 		for _, base := range b.Alone() {
 			isNewHistory := !ok || base.End.ID != p.End.ID && base.Reach() > p.Reach()
 			if base.ShardNumber() == shard && base.End.ID != "" && isNewHistory {
@@ -177,14 +157,6 @@ func (h history) resumable(shard int) (p archive.Period, ok bool) {
 		}
 	}
 	return p, ok
-}
-
-// goesBeyond reports whether a stream has later data than the end of a period of the same shard.
-func goesBeyond(stream *archive.Stream, p archive.Period) bool {
-	if end := stream.Last().End; stream == p.Stream || end.ID == p.End.ID {
-		return end.Offset > p.End.Offset
-	}
-	return stream.LastTime() > p.Reach()
 }
 
 // subject names a shard in messages.

@@ -26,7 +26,9 @@ type Request struct {
 // plan says where each requested slot comes from.
 type plan struct {
 	Request
-	history    history // with --id, only what follows from that backup
+	isDefault  bool                  // the user has left the choice of the point to the tool
+	heads      map[int]*archive.Head // by shard number; only if isDefault
+	history    history               // with --id, only what follows from that backup
 	allStreams []*archive.Stream
 	backups    []*archive.Backup     // finished backups, even with an unreadable manifest
 	states     []*archive.ShardState // in the order of preference
@@ -58,20 +60,19 @@ func (s Selection) prepare(ctx context.Context, r Request, temporary archive.Sto
 	}
 	source := p.source()
 	if p.needsReplay() {
-		source.Backup, err = s.replay(ctx, temporary, p.parts)
+		if source.Backup, err = s.replay(ctx, temporary, p.parts); err != nil {
+			return source, err
+		}
 	}
-	if err == nil && s.isDefault(r.Point) {
-		err = s.checkForLostData(ctx, p, source.Backup)
-	}
-	return source, err
+	return source, p.checkResult(ctx, source.Total().Keys)
 }
 
-// isDefault reports whether the user has left the choice of the point to the tool.
-func (s Selection) isDefault(point Point) bool { return s.ID == "" && !point.isPast() && !point.Latest }
-
 func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
-	p = &plan{Request: r}
+	p = &plan{Request: r, isDefault: s.ID == "" && !r.isPast() && !r.Latest, heads: map[int]*archive.Head{}}
 	if p.backups, err = s.finished(ctx); err != nil {
+		return nil, err
+	}
+	if err := p.readHeads(ctx, s.Store); err != nil {
 		return nil, err
 	}
 	if p.history, err = s.history(ctx, p.backups, r.isPast()); err != nil {
@@ -91,7 +92,7 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 	case chosen != nil && !r.Latest:
 		periods = chosen.Alone()
 		if len(p.history.periods) > 0 {
-			s.Out.Warn("the archive has writes that follow %s; add --until latest to include them", chosen.ID)
+			s.Out.Note("The archive has writes that follow %s; add --until latest to include them.", chosen.ID)
 		}
 	default:
 		periods, gaps = p.history.latest()
@@ -102,11 +103,22 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 	if err == nil {
 		err = p.divide(ctx, periods, gaps)
 	}
-	if err == nil && s.isDefault(r.Point) {
-		err = cmp.Or(p.checkInterruptedRestore(), p.checkEnds())
-		p.warnOfMissingWrites(s.Out)
+	if err == nil && p.isDefault {
+		err = errors.Join(p.checkEnds(), p.checkHistory(ctx))
 	}
 	return p, err
+}
+
+// readHeads must precede the listing of the segments, or a running archiver would be ahead of that list.
+func (p *plan) readHeads(ctx context.Context, store archive.Store) (err error) {
+	for _, b := range p.backups {
+		for i := range b.Shards {
+			if _, isRead := p.heads[b.Number(i)]; p.isDefault && !isRead && err == nil {
+				p.heads[b.Number(i)], err = store.ReadHead(ctx, b.Name, b.Number(i))
+			}
+		}
+	}
+	return err
 }
 
 // divide fills in p.states and p.parts, and fails if a requested slot is missing. gaps says why some shards have no

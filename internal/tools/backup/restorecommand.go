@@ -132,7 +132,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err := o.check(); err != nil {
 		return err
 	}
-	o.Replaces, o.dir.TierDir, o.dir.Out = o.dir.Replace, o.TierDir, o.Out
+	o.dir.TierDir, o.dir.Out = o.TierDir, o.Out
 	into := o.dir.Restore
 	if o.target.HasAddress() {
 		if o.servers.Target, err = o.wholeServer(&o.target); err != nil {

@@ -26,7 +26,7 @@ func scan(file io.Reader, of *deployment.Primary, meter *report.Meter) (archive.
 
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
 	shard.Number, shard.Position, shard.Members = of.Number, sink.position, of.Members()
-	shard.Time = of.Info.Int("server_time_usec") / 1000
+	shard.Time, shard.Origin = of.Info.Int("server_time_usec")/1000, archive.OriginOf(of.Info)
 	if of.IsShard {
 		shard.SetSlots(of.Slots)
 	}

@@ -22,29 +22,22 @@ func (s Selection) Verify(ctx context.Context, point Point) error {
 		return err
 	}
 	var total int64
-	keys := make([]int64, len(p.parts))
-	for i, part := range p.parts {
-		keys[i], err = s.Loader().Verify(ctx, part)
+	for _, part := range p.parts {
+		keys, err := s.Loader().Verify(ctx, part)
 		if err != nil {
 			return err
 		}
-		total += keys[i]
+		total += keys
 	}
-	if s.isDefault(point) {
-		if err := s.checkRestarts(ctx, p, keys); err != nil {
-			return err
-		}
-	} else if gap := p.checkReachesEnd(); gap != nil {
-		s.Out.Warn("%v", gap)
+	if err := p.checkResult(ctx, total); err != nil {
+		return err
+	}
+	if gap := p.checkReachesEnd(); gap != nil { // only with --id, which says nothing about later histories
+		s.Out.Note("Note: %v.", gap)
 	}
 	source, proof := p.source(), "loads"
-	result := source.Backup
 	if p.needsReplay() {
 		proof = "replays its segments and ends with"
-		result = &archive.Backup{Manifest: archive.Manifest{Shards: []archive.Shard{{Keys: total}}}}
-	}
-	if doubt := s.checkSize(p, result); doubt != nil { // only a warning: the store itself is intact
-		s.Out.Warn("%v", doubt)
 	}
 	s.Out.Say("%s is good: the checksums match, and Sigrun %s %s in %s.",
 		source.ID, proof, report.Keys(total), source.Coverage())
@@ -88,7 +81,7 @@ func (s Selection) verifyBackup(ctx context.Context, h history, b *archive.Backu
 		return fmt.Errorf("%s is incomplete: %w", b.ID, err)
 	}
 	for _, base := range b.Alone() {
-		p, gap := h.untilNextBase(h.extend(base))
+		p, gap := h.untilNextBase(archive.Extend(base, h.periods))
 		state, err := p.ReadState(ctx)
 		if err == nil {
 			_, err = s.Loader().Verify(ctx, &state.Part)

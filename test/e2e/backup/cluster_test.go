@@ -141,7 +141,7 @@ func TestClusterRoundTrip(test *testing.T) {
 	t.backup(single.Addr, "--name", "main").ends(0, "")
 	three := harness.StartCluster(t, 3, harness.Sigrun, harness.Sigrun, harness.Sigrun, harness.Sigrun)
 	t.restore("--target", three.Replica(0).Addr).ends(0, "")
-	t.backup(three.Replica(0).Addr, "--name", "main").ends(0, "of 3 shards")
+	t.backup(three.Replica(0).Addr, "--name", "main", "--accept-loss").ends(0, "of 3 shards")
 
 	dir := t.TempDir()
 	t.restore("--dir", dir, "--shard", "4").ends(1, "has no shard 4")
@@ -157,12 +157,12 @@ func TestClusterRoundTrip(test *testing.T) {
 	}
 	two := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun)
 	fromFiles.Agree()
-	t.backup(fromFiles.Nodes[0].Addr, "--name", "main").ends(0, "of 3 shards")
+	t.backup(fromFiles.Nodes[0].Addr, "--name", "main", "--accept-loss").ends(0, "of 3 shards")
 
 	t.restore("--target", two.Nodes[0].Addr).ends(0, "")
 	t.restore("--target", two.Nodes[0].Addr, "--replace").ends(0, "")
 	two.Nodes[0].AwaitReply("FT.SEARCH shelf hello", "{a}hash")
-	t.backup(two.Nodes[1].Addr, "--name", "main").ends(0, "of 2 shards")
+	t.backup(two.Nodes[1].Addr, "--name", "main", "--accept-loss").ends(0, "of 2 shards")
 	t.wantEqual(single, t.restored())
 }
 
@@ -175,6 +175,6 @@ func TestLastBackupOfAnEmptiedShardStays(test *testing.T) {
 	second.Run("SET a v")
 	t.backup(first.Addr).ends(0, "3 keys")
 	second.Run("FLUSHALL")
-	t.backup(first.Addr, "--keep", "1").ends(0, "more than half of its keys")
+	t.backup(first.Addr, "--keep", "1").ends(0, "may have lost data")
 	t.wantListed("complete", 2)
 }

@@ -63,9 +63,9 @@ func TestServerThatRestartedEmptyIsNotTheLatestData(test *testing.T) {
 	t.backup(source.Addr, "--name", "main").ends(0, "")
 	archiver.stop()
 
-	t.run("backup", "verify", t.store).ends(1, "had 3 keys")
+	t.run("backup", "verify", t.store).ends(1, "started over")
 	t.restore("--id", t.list("complete")[0], "--until", "latest", "--dir", t.TempDir()).ends(1, "only to a gap")
-	refusal := t.restore("--target", source.Addr).ends(1, "had 3 keys")
+	refusal := t.restore("--target", source.Addr).ends(1, "started over")
 	t.restored(t.advisedPoint(refusal)...).Expect(":3", "DBSIZE")
 	t.restored("--until", "latest").Expect(":1", "DBSIZE")
 }
@@ -170,8 +170,5 @@ func TestDefaultRestoreDoesNotRepeatAFlush(test *testing.T) {
 	t.awaitArchived("end")
 	archiver.stop()
 	t.restore("--target", source.Addr, "--replace").ends(1, "ends without any keys")
-	t.run("backup", "verify", t.store).ends(0, "ends without any keys")
-
-	testkit.NoError(t, os.RemoveAll(filepath.Dir(t.segments()[0])))
-	t.restore("--dir", t.TempDir()).ends(0, "has none of the later writes")
+	t.run("backup", "verify", t.store).ends(1, "ends without any keys")
 }

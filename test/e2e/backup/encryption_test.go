@@ -51,7 +51,7 @@ func TestEncryption(test *testing.T) {
 		content, err := os.ReadFile(path)
 		testkit.NoError(t, err)
 		_, err = age.Decrypt(bytes.NewReader(content), oldKey, newKey)
-		if err != nil && filepath.Base(path) != "manifest.json" {
+		if err != nil && filepath.Ext(path) != ".json" {
 			t.Errorf("%s is no age file: %v", path, err)
 		}
 	}

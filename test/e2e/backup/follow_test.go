@@ -66,7 +66,7 @@ func TestUndoFlushAll(test *testing.T) {
 			t.Errorf("the digest of %s differs", n.Addr)
 		}
 	}
-	t.run("backup", "verify", t.store).ends(0, "replays its segments")
+	t.verify("--until", "latest").ends(0, "replays its segments")
 }
 
 func TestReplayExpiresNothing(test *testing.T) {
@@ -211,7 +211,8 @@ func TestRestartForksTheHistory(test *testing.T) {
 	}
 	t.runLog().ends(1, "lacks any writes between")
 	t.restore("--until", down.Format(time.RFC3339Nano), "--dir", t.TempDir()).ends(1, "without a gap")
-	t.run("backup", "verify", t.store, "--all").ends(0, "is good")
+	t.verify().ends(1, "went back to an earlier state")
+	t.verify("--all", "--until", "latest").ends(0, "is good")
 }
 
 func TestSentinelFailsOver(test *testing.T) {

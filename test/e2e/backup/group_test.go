@@ -21,7 +21,7 @@ func TestGroup(test *testing.T) {
 
 	follower := g.Followers()[0]
 	for _, addr := range []string{g.Leader().Addr, follower.Addr, follower.Public.Addr} {
-		t.backup(addr, "--name", "main").ends(0, "")
+		t.backup(addr, "--name", "main", "--accept-loss").ends(0, "")
 		t.restore("--target", follower.Public.Addr, "--replace").ends(0, "")
 		g.Converge()
 		t.wantEqual(source, g.Leader().Node)

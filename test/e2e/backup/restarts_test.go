@@ -12,14 +12,14 @@ import (
 
 var pointOptions = regexp.MustCompile(`(--before \w+-\d+ ?)+`)
 
-// advisedPoint returns the last positions that a tool's output recommends, as options.
+// advisedPoint returns the first positions that a tool's output recommends, as options.
 func (t *tool) advisedPoint(output string) []string {
 	t.Helper()
-	all := pointOptions.FindAllString(output, -1)
-	if len(all) == 0 {
+	options := pointOptions.FindString(output)
+	if options == "" {
 		t.Fatalf("want --before in:\n%s", output)
 	}
-	return strings.Fields(all[len(all)-1])
+	return strings.Fields(options)
 }
 
 func setKeys(n *harness.Node, prefix string, count int) {
@@ -47,19 +47,19 @@ func TestServerThatRestartedFromAnOldFile(test *testing.T) {
 		t.backup(source.Addr, "--name", "main").ends(0, "")
 		source.Run("SET %s 1", key)
 		t.awaitArchived(key)
-		refusal := t.restore("--dir", t.TempDir()).ends(1, "had 510 keys")
+		refusal := t.restore("--dir", t.TempDir()).ends(1, "started over")
 		t.restored(t.advisedPoint(refusal)...).Expect(":510", "DBSIZE")
 	}
 	t.restore("--slots", "0-4000", "--dir", t.TempDir()).ends(1, "started over")
-	t.run("backup", "verify", t.store, "--all").ends(1, "had 510 keys")
+	t.run("backup", "verify", t.store, "--all").ends(1, "started over")
 	t.run("backup", "verify", t.store, "--until", "latest").endsWith("301 keys")
 	t.run("backup", "verify", t.store, "--id", t.list("complete")[0]).ends(0, "only to a gap")
 
 	setKeys(source, "new", 210)
 	t.awaitArchived("new210")
-	t.restore("--dir", t.TempDir()).ends(0, "the 510 keys from then")
+	t.restore("--dir", t.TempDir()).ends(1, "started over")
 	testkit.NoError(t, os.Truncate(oldSegment, 10))
-	t.restore("--dir", t.TempDir()).endsWith("Restored 511 keys")
+	t.restore("--dir", t.TempDir(), "--until", "latest").endsWith("Restored 511 keys")
 }
 
 func TestClusterThatStartedOver(t *testing.T) {

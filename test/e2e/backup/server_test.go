@@ -176,8 +176,7 @@ func TestScheduleOutlivesItsSource(test *testing.T) {
 	p.Await("(6 keys), because the source", 3)
 	p.Signal(syscall.SIGTERM)
 	p.ends(0, "")
-	t.restore("--dir", t.TempDir()).ends(0, "has only 0 keys")
-	t.restore("--target", n.Addr, "--replace").ends(1, "choose with --id")
+	t.restore("--target", n.Addr, "--replace").ends(1, "restore with --id "+t.list("complete")[0])
 	t.restored("--id", t.list("complete")[0]).Expect(":6", "DBSIZE")
 }
 

@@ -196,7 +196,7 @@ func TestUndoFlushAllOfACluster(test *testing.T) {
 	if got := s.Keys(); got != int64(stillKeys+2*len(m.sent)) {
 		t.Errorf("the cluster has %d keys, want %d", got, stillKeys+2*len(m.sent))
 	}
-	t.run("backup", "verify", t.store).ends(0, "replays its segments")
+	t.verify("--until", "latest").ends(0, "replays its segments")
 }
 
 func TestRestoreInsideMoves(test *testing.T) {

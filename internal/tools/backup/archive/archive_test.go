@@ -179,20 +179,6 @@ func TestKeepIgnoresClocksAndOtherSources(t *testing.T) {
 	}
 }
 
-func TestEmptiedSourceKeepsItsLastFullBackup(t *testing.T) {
-	s := folderIn(vfs.NewMem())
-	take(t, s, 1000)
-	full := take(t, s, 990)
-	for _, keys := range []int64{0, 0, 3, 400} {
-		b := take(t, s, keys)
-		want(t, prune(t, b, 1).Spared, full)
-		want(t, good(t, s), full, b)
-	}
-	refilled := take(t, s, 500)
-	prune(t, refilled, 1)
-	want(t, good(t, s), refilled)
-}
-
 func TestRunsAtOnceLeaveABackup(t *testing.T) {
 	for range 20 {
 		s := folderIn(vfs.NewMem())
@@ -306,4 +292,20 @@ func TestBackupOfAnotherUserStopsNothing(t *testing.T) {
 			t.Errorf("%v denied: remaining backups = %v, want %s and %s", denied, left, foreign.ID, newest.ID)
 		}
 	}
+}
+
+func TestEmptiedSourceKeepsItsLastFullBackup(t *testing.T) {
+	s := folderIn(vfs.NewMem())
+	add := func(keys int64) *Backup { return takeFrom(t, s, Shard{Keys: keys}) }
+	add(1000)
+	full, empty := add(990), add(0)
+	prune(t, empty, 1)
+	for range 2 {
+		b := add(0)
+		want(t, prune(t, b, 1).Spared, full, empty)
+		want(t, good(t, s), full, empty, b)
+	}
+	refilled := add(1)
+	prune(t, refilled, 1)
+	want(t, good(t, s), refilled)
 }

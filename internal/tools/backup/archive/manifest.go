@@ -8,6 +8,7 @@
 // "sigrun backup --follow" adds the replication stream of each shard, in segments (stream.go, segment.go). A backup
 // whose position lies in a stream is a base, from which the later segments can be replayed (period.go). A backup has
 // all slots, unless the archiver has taken it as the base of a single shard. Files may be encrypted (encryption.go).
+// head.go and breaks.go show whether the store's history is whole.
 //
 // The package never touches a file with another name.
 package archive
@@ -59,7 +60,9 @@ type Manifest struct {
 	Source    string `json:"source,omitempty"`
 	Encrypted bool   `json:"encrypted,omitempty"`
 	// SegmentTime is the --segment-time of the archiver that has taken the backup, in milliseconds, and otherwise 0.
-	SegmentTime int64   `json:"segment_time,omitempty"`
+	SegmentTime int64 `json:"segment_time,omitempty"`
+	// AcceptsLoss says that the user wants nothing back that the source has lost before this backup.
+	AcceptsLoss bool    `json:"accepts_loss,omitempty"`
 	Shards      []Shard `json:"shards"`
 }
 
@@ -81,7 +84,10 @@ type Shard struct {
 	Members []string `json:"members,omitempty"`
 	// Record is the shard's record in a cluster of groups, as the snapshot has it.
 	Record string `json:"record,omitempty"`
+	Origin Origin `json:"origin,omitzero"`
 }
+
+func (s Shard) hasSlotsOf(other Shard) bool { return *s.SlotSet() == *other.SlotSet() }
 
 // SlotSet returns the slots whose keys are all in the snapshot. The base of a single shard may also have some keys of
 // other slots, which were moving.

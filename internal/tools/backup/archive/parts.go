@@ -31,9 +31,6 @@ type Part struct {
 // ShardState is a shard at the end of a period. Its Part has the slots that the shard serves there.
 type ShardState struct {
 	Part
-	// DownSince maps the number of each peer shard that this shard considers down to the time since when, in Unix
-	// milliseconds.
-	DownSince map[int]int64
 	// OpenRestore is the last message on RestoreChannel in the period.
 	OpenRestore string
 
@@ -81,7 +78,7 @@ func mayChangeState(content []byte) bool {
 
 // ReadState follows the shard's records through the period. It reads all segments, and so finds any that is damaged.
 func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
-	base := p.Base.Shards[p.Shard]
+	base := p.snapshot()
 	s := &ShardState{Part: Part{Period: p, Slots: *base.SlotSet(), Time: p.BaseTime(), Owner: p.ShardNumber()}}
 	if base.Record != "" {
 		if err := s.apply([]byte(base.Record)); err != nil {
@@ -133,19 +130,10 @@ func (s *ShardState) visit(e *replstream.Entry) error {
 
 func (s *ShardState) apply(encoded []byte) error {
 	record, err := shards.DecodeRecord(encoded)
-	if err != nil {
-		return err
+	if err == nil {
+		s.record, s.Slots = record, *record.Served()
 	}
-	s.record, s.Slots = record, *record.Served()
-	downSince := map[int]int64{}
-	for _, peer := range record.Peers {
-		if peer.Down {
-			number := int(peer.Shard)
-			downSince[number] = cmp.Or(s.DownSince[number], s.Time)
-		}
-	}
-	s.DownSince = downSince
-	return nil
+	return err
 }
 
 // LastKnown returns the last time at which the states had all of some slots that they have since released, in

@@ -66,11 +66,23 @@ func (s *Stream) periodFrom(start replstream.Position) (p Period, ok bool) {
 	return p, true
 }
 
+// Extend returns the period that begins with a base from Alone. That is the base itself if no stream holds it.
+func Extend(base Period, periods []Period) Period {
+	for _, p := range periods {
+		if p.Base == base.Base && p.Shard == base.Shard {
+			return p
+		}
+	}
+	return base
+}
+
+func (p Period) snapshot() Shard { return p.Base.Shards[p.Shard] }
+
 // ShardNumber returns the number by which users know the period's shard.
 func (p Period) ShardNumber() int { return p.Base.Number(p.Shard) }
 
 // BaseTime returns about when the shard's snapshot began, in milliseconds since the epoch.
-func (p Period) BaseTime() int64 { return cmp.Or(p.Base.Shards[p.Shard].Time, p.Base.Time.UnixMilli()) }
+func (p Period) BaseTime() int64 { return cmp.Or(p.snapshot().Time, p.Base.Time.UnixMilli()) }
 
 // Reach returns how far a period from Periods or Alone goes, in milliseconds since the epoch. It reads no file.
 func (p Period) Reach() int64 { return max(p.BaseTime(), lastTime(p.Segments)) }

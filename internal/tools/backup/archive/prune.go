@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/base/hashslot"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/store"
 )
@@ -19,33 +18,15 @@ const abandonedAfter = 24 * time.Hour
 type Pruned struct {
 	Removed  []*Backup
 	Damaged  []*Backup // kept, but not counted as good; see their Problem
-	Spared   []*Backup // kept because the source has since lost many keys; see Shrunk
+	Spared   []*Backup // kept because of a Break
 	Foreign  []*Backup // kept because this user may not remove them
 	Segments int       // number of segments removed
 }
 
-// Shrunk reports whether the source has lost so many keys since b that this may have been an accident. That is so if
-// all later backups have fewer than half of b's keys, or of those in one shard whose slots have stayed the same.
-func (b *Backup) Shrunk(later ...*Backup) bool {
-	var mostKeys int64
-	mostBySlots := map[hashslot.SlotSet]int64{}
-	for _, o := range later {
-		mostKeys = max(mostKeys, o.Total().Keys)
-		for _, s := range o.Shards {
-			slots := *s.SlotSet()
-			mostBySlots[slots] = max(mostBySlots[slots], s.Keys)
-		}
-	}
-	hasShrunk := func(s Shard) bool {
-		most, exists := mostBySlots[*s.SlotSet()]
-		return exists && s.Keys > 2*most
-	}
-	return b.Total().Keys > 2*mostKeys || slices.ContainsFunc(b.Shards, hasShrunk)
-}
-
-// Prune keeps the newest keep good backups with b's name, and any more that are needed to cover span. It removes older
-// backups, the segments and single-shard bases that precede all kept backups, and abandoned backups of any name. b must
-// just have been committed, and keep must be positive. The result is valid even after an error.
+// Prune keeps the newest keep good backups with b's name, any more that are needed to cover span, and those around a
+// Break. It removes older backups, the segments and single-shard bases that precede all kept backups, and abandoned
+// backups of any name. b must just have been committed, and keep must be positive. The result is valid even after an
+// error.
 //
 // A backup is good if its checksums match now, so Prune reads those that it keeps. progress is as for Check.
 func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progress io.Writer) (p Pruned, err error) {
@@ -53,33 +34,39 @@ func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progre
 	if err != nil {
 		return p, err
 	}
+	streams, err := ListStreams(ctx, b.store, b.Name)
 	named := Named(all, b.Name)
 	series := Whole(named)
+	if err != nil || len(series) == 0 { // somebody may have emptied the store
+		return p, err
+	}
 	inSpan := slices.DeleteFunc(slices.Clone(series), func(o *Backup) bool { return b.Time.Sub(o.Time) >= span })
 	if span > 0 {
 		keep = max(keep, len(inSpan)+1)
 	}
-	if len(series) == 0 { // somebody has emptied the store
-		return p, nil
-	}
-	surplus, oldestKept, err := p.surplus(series, keep, func(o *Backup) error {
-		if o.ID == b.ID { // Commit has read it
-			return o.Problem
+	isGood := func(o *Backup) (bool, error) {
+		if o.ID != b.ID { // Commit has read that one
+			o.Problem = o.Check(ctx, progress)
 		}
-		return o.Check(ctx, progress)
-	})
+		if IsProblem(o.Problem) {
+			p.Damaged = append(p.Damaged, o)
+			return false, nil
+		}
+		return o.Problem == nil, o.Problem
+	}
+	surplus, oldestKept, err := surplusOf(named, keep, isGood)
 	if err != nil {
 		return p, err
 	}
-	var kept []*Backup
-	for _, o := range named {
-		switch isOlder := compare(o, oldestKept) < 0 && o.Time.Before(oldestKept.Time); {
-		case isOlder && o.IsPartial():
-			surplus = append(surplus, o)
-		case !isOlder && !slices.Contains(surplus, o):
-			kept = append(kept, o)
-		}
+	kept := slices.DeleteFunc(slices.Clone(named), func(o *Backup) bool {
+		return slices.Contains(surplus, o) || o.precedes(oldestKept)
+	})
+	if err := p.spare(ctx, named, surplus, streams, isGood); err != nil {
+		return p, err
 	}
+	surplus = slices.DeleteFunc(surplus, func(o *Backup) bool {
+		return slices.Contains(p.Spared, o) || errors.Is(o.Problem, ErrDenied)
+	})
 	for _, o := range append(surplus, b.abandoned(all)...) {
 		switch err := o.remove(ctx); {
 		case errors.Is(err, vfs.ErrPermission):
@@ -90,16 +77,30 @@ func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progre
 			p.Removed = append(p.Removed, o)
 		}
 	}
-	err = p.pruneStreams(ctx, kept, oldestKept)
+	err = p.pruneStreams(ctx, streams, kept, oldestKept)
 	return p, err
 }
 
-// pruneStreams removes the segments that none of the kept backups precedes.
-func (p *Pruned) pruneStreams(ctx context.Context, kept []*Backup, oldest *Backup) error {
-	streams, err := ListStreams(ctx, oldest.store, oldest.Name)
-	if err != nil {
-		return err
+// spare picks the surplus backups that restore the time before a break, and the one after it, which shows the break.
+func (p *Pruned) spare(ctx context.Context, named, surplus []*Backup, streams []*Stream, isGood goodness) error {
+	for _, br := range Breaks(ctx, named, Periods(named, streams)) {
+		for _, b := range append(br.Before, br.Next) {
+			if !slices.Contains(surplus, b) || slices.Contains(p.Spared, b) {
+				continue
+			}
+			if ok, err := isGood(b); err != nil {
+				return err
+			} else if !ok { // an older one takes its place
+				return p.spare(ctx, named, surplus, streams, isGood)
+			}
+			p.Spared = append(p.Spared, b)
+		}
 	}
+	return nil
+}
+
+// pruneStreams removes the segments that none of the kept backups precedes.
+func (p *Pruned) pruneStreams(ctx context.Context, streams []*Stream, kept []*Backup, oldest *Backup) error {
 	isRecent := func(f store.File) bool { return !f.Modified.Before(oldest.Time) }
 	for _, s := range streams {
 		obsolete := slices.DeleteFunc(s.leftovers, isRecent)
@@ -149,37 +150,38 @@ func (s *Stream) firstNeeded(backups []*Backup, isRecent func(store.File) bool) 
 	return len(s.Segments)
 }
 
-// surplus returns the backups of a series that can be deleted, and the oldest one that counts toward keep.
-func (p *Pruned) surplus(
-	series []*Backup, keep int, check func(*Backup) error,
-) (surplus []*Backup, oldestKept *Backup, err error) {
-	if len(series) <= keep {
-		return nil, series[0], nil
-	}
+// goodness reads a backup, and reports whether it is good. If not, it sets the Problem.
+type goodness func(*Backup) (bool, error)
+
+// surplusOf returns the backups of one name that are beyond keep, and the oldest one that counts toward keep.
+func surplusOf(named []*Backup, keep int, isGood goodness) (surplus []*Backup, oldestKept *Backup, err error) {
 	var good []*Backup
-	for _, b := range slices.Backward(series) {
-		if len(good) >= keep && !b.Shrunk(good...) {
-			if !b.isAmong(good[:keep]) {
-				surplus = append(surplus, b)
+	oldestKept = Whole(named)[0]
+	if series := Whole(named); len(series) > keep {
+		for _, b := range slices.Backward(series) {
+			if len(good) == keep {
+				oldestKept = good[keep-1]
+				if !b.isAmong(good) {
+					surplus = append(surplus, b)
+				}
+			} else if ok, err := isGood(b); err != nil {
+				return nil, nil, err
+			} else if ok {
+				good = append(good, b)
 			}
-			continue
 		}
-		switch err := check(b); {
-		case IsProblem(err):
-			b.Problem = err
-			p.Damaged = append(p.Damaged, b)
-			continue
-		case err != nil:
-			return nil, nil, err
-		case len(good) >= keep:
-			p.Spared = append(p.Spared, b)
+	}
+	for _, b := range named {
+		if b.IsPartial() && b.precedes(oldestKept) {
+			surplus = append(surplus, b)
 		}
-		good = append(good, b)
 	}
-	if len(good) < keep {
-		return nil, series[0], nil
-	}
-	return surplus, good[keep-1], nil
+	return surplus, oldestKept, nil
+}
+
+// precedes reports whether b is older than another backup, both in the sequence and by the clock.
+func (b *Backup) precedes(other *Backup) bool {
+	return compare(b, other) < 0 && b.Time.Before(other.Time)
 }
 
 // isAmong reports whether b's time lies between those of the others. A backup can be that young and yet early in the

@@ -101,6 +101,16 @@ func (b *Backup) read(ctx context.Context, i int, use func(file io.Reader) error
 	return failure
 }
 
+// readAll returns the content of a small file.
+func (s Store) readAll(ctx context.Context, name string) ([]byte, error) {
+	f, err := s.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(&stickyReader{ctx: ctx, from: f})
+}
+
 // stickyReader repeats its first error, which may be the end of ctx.
 type stickyReader struct {
 	ctx  context.Context

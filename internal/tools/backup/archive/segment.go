@@ -132,15 +132,10 @@ func (s *Segment) decode(file []byte) ([]byte, error) {
 
 // Read returns the segment's bytes, or an error that is ErrDamaged unless the store has failed or lacks the key.
 func (s *Segment) Read(ctx context.Context) ([]byte, error) {
-	f, err := s.store.Open(ctx, s.file.Name)
+	file, err := s.store.readAll(ctx, s.file.Name)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil, s.damaged(errors.New("it is missing"))
 	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	file, err := io.ReadAll(&stickyReader{ctx: ctx, from: f})
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", s.file.Name, err)
 	}

@@ -36,10 +36,10 @@ type Stream struct {
 	leftovers []store.File // unfinished files
 }
 
-func streamsOf(name string) (prefix string) {
-	sum := sha256.Sum256([]byte(name))
-	return fmt.Sprintf("%s%x-", streamPrefix, sum[:4])
-}
+// hashOf stands for a source's name in those of folders.
+func hashOf(name string) string { return fmt.Sprintf("%.4x", sha256.Sum256([]byte(name))) }
+
+func streamsOf(name string) (prefix string) { return streamPrefix + hashOf(name) + "-" }
 
 // NewStream returns an empty stream for a shard of the source with this name, and writes nothing yet.
 func NewStream(s Store, name string, shard int, now time.Time) *Stream {
@@ -126,6 +126,14 @@ func (s *Stream) Last() *Segment {
 		return nil
 	}
 	return slices.MaxFunc(s.Segments, func(a, b *Segment) int { return cmp.Compare(a.End.Offset, b.End.Offset) })
+}
+
+// GoesBeyond reports whether the stream has later data than the end of a period of the same shard.
+func (s *Stream) GoesBeyond(p Period) bool {
+	if s == p.Stream {
+		return p.IsCutShort()
+	}
+	return Head{End: s.Last().End, Time: s.LastTime()}.IsBeyond(p)
 }
 
 // FirstTime returns the stream's first timestamp, in milliseconds since the epoch, or 0.

@@ -181,7 +181,7 @@ func TestSegmentsStayWithTheirBases(t *testing.T) {
 	r.expect(r.periods()[0], "0g")
 }
 
-func TestSparedBackupKeepsOnlyAStreamThatHasEnded(t *testing.T) {
+func TestOnlyALossSparesABackupAndItsStream(t *testing.T) {
 	for _, serverIsLost := range []bool{false, true} {
 		r := newRecorder(t)
 		r.keys = 1000
@@ -196,11 +196,11 @@ func TestSparedBackupKeepsOnlyAStreamThatHasEnded(t *testing.T) {
 		r.add(r.at.ID, "DEL c;DEL d")
 
 		p := prune(t, newest, 1)
-		want(t, p.Spared, full)
 		if serverIsLost {
+			want(t, p.Spared, full)
 			r.expect(r.periods()[0], "0a 0b")
-		} else if p.Segments != 2 {
-			t.Errorf("removed %d segments after the queue was worked off, want 2", p.Segments)
+		} else if p.Segments != 2 || len(p.Removed) != 1 {
+			t.Errorf("got %+v after the queue was worked off, want 2 segments and a backup removed", p)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (a *Archiver) Restorable() int64 { return a.restorable }
 // Run archives until ctx ends or the shard is removed, and then stores the rest. It fails only if the store does not
 // take that rest.
 func (a *Archiver) Run(ctx context.Context) error {
-	a.cutter.queue = startQueue(a.Out, a.cutter.start.Offset)
+	a.cutter.queue = startQueue(a, archive.Head{End: a.cutter.start, Time: a.restorable})
 	a.cutter.recorded = a.Owner.Recorded
 	a.lastHeard = clock.Real.Mono()
 	for ctx.Err() == nil {
@@ -112,7 +112,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 
 // followOnce connects, and reads for as long as the connection lasts.
 func (a *Archiver) followOnce(ctx context.Context) (isDone bool) {
-	if a.cutter.queue.size() > queueLimit/2 {
+	if a.cutter.queue.bytes.Load() > queueLimit/2 {
 		return false
 	}
 	feed, err := a.connectToAny(ctx)
@@ -120,6 +120,9 @@ func (a *Archiver) followOnce(ctx context.Context) (isDone bool) {
 		mayHaveMore := a.cutter.stream != nil && clock.Real.Mono().Sub(a.lastHeard) < removedLimit
 		if ctx.Err() != nil || a.Owner.IsRemoved() && !mayHaveMore {
 			return true
+		}
+		if q := a.cutter.queue; q.bytes.Load() == 0 {
+			q.markLost(ctx)
 		}
 		a.Owner.Unreachable(err)
 		return false
@@ -219,11 +222,11 @@ func checkKind(s *deployment.Primary) error {
 
 // noteStored updates restorable, and returns the offset up to which the store has the stream.
 func (a *Archiver) noteStored() (offset int64) {
-	offset, lastTimestamp := a.cutter.queue.stored()
+	head := a.cutter.queue.stored()
 	if a.Owner.HasBase() { // segments without a base restore nothing
-		a.restorable = max(a.restorable, lastTimestamp)
+		a.restorable = max(a.restorable, head.Time)
 	}
-	return offset
+	return head.End.Offset
 }
 
 // errQueueFull ends a connection. A server keeps in its memory what an archiver does not read.
@@ -270,7 +273,7 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 			return nil
 		case now.Sub(heard) > silenceLimit:
 			return fmt.Errorf("the server has sent nothing for %v", silenceLimit)
-		case c.queue.size() > queueLimit:
+		case c.queue.bytes.Load() > queueLimit:
 			return errQueueFull
 		}
 	}

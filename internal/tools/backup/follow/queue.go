@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/shared/report"
 )
@@ -17,8 +16,8 @@ import (
 const (
 	// queueLimit is how many bytes of compressed segments may wait for the store before the archiver disconnects.
 	queueLimit = 64 << 20
-	// uploadOverhead is about how many bytes a segment takes beside its file.
-	uploadOverhead = 512
+	// uploadOverhead is about how many bytes a segment takes beside its file, which also limits their number.
+	uploadOverhead = 4096
 	retryDelay     = time.Second
 	// slowUpload is how long the store may take for a segment before the user is warned.
 	slowUpload = 10 * time.Second
@@ -31,103 +30,59 @@ type upload struct {
 	file    []byte
 }
 
-func (u upload) size() int { return len(u.file) + uploadOverhead }
+func (u upload) size() int64 { return int64(len(u.file)) + uploadOverhead }
 
-// queue stores segments in their order, so that a crash leaves no hole. It repeats each until the store has it.
+// queue stores segments in their order, so that a crash leaves no hole. It repeats each until the store has it, and
+// keeps the shard's head up to date.
 type queue struct {
-	out    report.Printer
-	added  event.Wakeup
-	cancel context.CancelFunc
-	done   chan struct{}
+	*Archiver
+	waiting chan upload // has room for more than queueLimit allows
+	bytes   atomic.Int64
+	cancel  context.CancelFunc
+	done    chan struct{}
 
-	mu      sync.Mutex
-	waiting []upload
-	bytes   int
-	closed  bool
-	// These are the end and the last timestamp of the segments that the store has confirmed.
-	storedOffset, storedTime int64
+	mu   sync.Mutex
+	head archive.Head // what the store has confirmed
 }
 
-// startQueue returns the queue for a stream that the store has up to an offset.
-func startQueue(out report.Printer, storedOffset int64) *queue {
+// startQueue returns the queue for a stream that the store has up to head.
+func startQueue(a *Archiver, head archive.Head) *queue {
 	ctx, cancel := context.WithCancel(context.Background())
-	q := &queue{out: out, added: event.NewWakeup(), cancel: cancel, done: make(chan struct{})}
-	q.storedOffset = storedOffset
-	go q.run(ctx)
+	q := &queue{Archiver: a, head: head, cancel: cancel, done: make(chan struct{})}
+	q.waiting = make(chan upload, 2*queueLimit/uploadOverhead)
+	go func() {
+		defer close(q.done)
+		for u := range q.waiting {
+			if !q.store(ctx, u) {
+				return
+			}
+			q.bytes.Add(-u.size())
+		}
+	}()
 	return q
 }
 
 func (q *queue) add(u upload) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.waiting = append(q.waiting, u)
-	q.bytes += u.size()
-	q.added.Raise()
+	q.bytes.Add(u.size())
+	q.waiting <- u
 }
 
-// size returns the number of bytes waiting to be uploaded.
-func (q *queue) size() int {
+func (q *queue) stored() archive.Head {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.bytes
-}
-
-func (q *queue) stored() (offset, lastTimestamp int64) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.storedOffset, q.storedTime
+	return q.head
 }
 
 // close waits until all segments are stored, for at most timeout.
 func (q *queue) close(timeout time.Duration) error {
-	q.mu.Lock()
-	q.closed = true
-	q.mu.Unlock()
-	q.added.Raise()
+	close(q.waiting)
 	defer q.cancel()
 	defer clock.AfterFunc(clock.Real, timeout, q.cancel)()
 	<-q.done
-	if len(q.waiting) > 0 {
-		return fmt.Errorf("could not store the writes from %v on", q.waiting[0].segment.Start)
+	if q.bytes.Load() > 0 {
+		return fmt.Errorf("could not store the writes from %v on", q.head.End)
 	}
 	return nil
-}
-
-func (q *queue) run(ctx context.Context) {
-	defer close(q.done)
-	for {
-		u, closed := q.first()
-		if u.segment == nil {
-			if closed || !q.added.Wait(ctx) {
-				return
-			}
-			continue
-		}
-		if !q.store(ctx, u) {
-			return
-		}
-		q.removeFirst()
-	}
-}
-
-// first returns the oldest upload, which is zero if there is none.
-func (q *queue) first() (u upload, closed bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.waiting) > 0 {
-		u = q.waiting[0]
-	}
-	return u, q.closed
-}
-
-func (q *queue) removeFirst() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	segment := q.waiting[0].segment
-	q.storedOffset, q.storedTime = segment.End.Offset, cmp.Or(segment.Last, q.storedTime)
-	q.bytes -= q.waiting[0].size()
-	q.waiting[0] = upload{}
-	q.waiting = q.waiting[1:]
 }
 
 // store uploads u, retrying until it succeeds. It returns false if ctx ends first.
@@ -136,25 +91,55 @@ func (q *queue) store(ctx context.Context, u upload) bool {
 	var hasWarned atomic.Bool
 	stopTimer := clock.AfterFunc(clock.Real, slowUpload, func() {
 		hasWarned.Store(true)
-		q.out.Warn("the store has not taken a segment for %v; the writes from %v on are not archived yet",
+		q.Out.Warn("the store has not taken a segment for %v; the writes from %v on are not archived yet",
 			slowUpload, u.segment.Start)
 	})
 	defer stopTimer()
 
 	var reminder report.Reminder
-	for {
-		err := u.stream.Put(ctx, u.segment, u.file)
-		if err == nil {
-			break
-		}
+	for err := q.put(ctx, u); err != nil; err = q.put(ctx, u) {
 		hasWarned.Store(true)
-		reminder.Warn(q.out, "cannot store a segment, trying again until it works: %v", err)
+		reminder.Warn(q.Out, "cannot store a segment, trying again until it works: %v", err)
+		q.markLost(ctx)
 		if !clock.SleepContext(ctx, retryDelay) {
 			return false
 		}
 	}
 	if hasWarned.Load() {
-		q.out.Say("The store takes segments again.")
+		q.Out.Say("The store takes segments again.")
 	}
 	return true
+}
+
+func (q *queue) put(ctx context.Context, u upload) error {
+	if err := u.stream.Put(ctx, u.segment, u.file); err != nil {
+		return err
+	}
+	head := archive.Head{End: u.segment.End, Time: cmp.Or(u.segment.Last, q.stored().Time)}
+	if err := q.Store.PutHead(ctx, q.Name, q.Shard, head); err != nil {
+		return err
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.head = head
+	return nil
+}
+
+// markLost notes in the shard's head that its archive has stalled. No segment may be stored meanwhile. After a failure,
+// the next call tries again.
+func (q *queue) markLost(ctx context.Context) {
+	if q.stored().LostAt != 0 {
+		return
+	}
+	now := q.Out.Clock.Wall().Time().UnixMilli()
+	head, err := q.Store.ReadHead(ctx, q.Name, q.Shard) // it may be ahead of a store that has lost segments
+	if head != nil && head.LostAt == 0 {
+		head.LostAt = now
+		err = q.Store.PutHead(ctx, q.Name, q.Shard, *head)
+	}
+	if err == nil {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.head.LostAt = now
+	}
 }
