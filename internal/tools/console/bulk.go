@@ -49,11 +49,7 @@ func (r *request) runBulk() (any, error) {
 	}
 	ctx, stop := context.WithCancel(r.ctx)
 	defer stop()
-	server, err := r.session.gateway.Endpoint(ctx, in.Node)
-	if err != nil {
-		return nil, err
-	}
-	job := &bulk.Job{Server: server, Selection: in.Selection, MaxValue: maxBulkValue}
+	job := &bulk.Job{Selection: in.Selection, MaxValue: maxBulkValue}
 	action, known := map[string]bulkAction{
 		"count":  {"SCAN", false, func() error { return job.Count(ctx) }},
 		"export": {"DUMP", false, func() error { return job.Export(ctx, r.response) }},
@@ -85,7 +81,10 @@ func (r *request) runBulk() (any, error) {
 			r.heartbeat(in.Action, stop)
 		}
 	}
-	err = action.run()
+	var err error
+	if job.Server, err = r.session.gateway.Endpoint(ctx, in.Node); err == nil {
+		err = action.run()
+	}
 	outcome := bulkStatus{Report: job.Report, Ended: true, Stopped: errors.Is(err, context.Canceled)}
 	if err != nil && !outcome.Stopped {
 		outcome.Error = err.Error()
