@@ -36,7 +36,7 @@ type release struct {
 	date    time.Time // of every file
 	out     string
 	shell   bool    // also build the image with a shell
-	manual  []entry // the man pages
+	manual  []entry // the man pages and the completion scripts
 	sums    bytes.Buffer
 }
 
@@ -80,7 +80,7 @@ func (r *release) make(targets []string) error {
 	if r.date, err = sourceDate(); err != nil {
 		return err
 	}
-	if r.manual, err = r.manPages(); err != nil {
+	if r.manual, err = r.gatherManual(); err != nil {
 		return fmt.Errorf("man pages: %w", err)
 	}
 	if err := os.MkdirAll(r.out, 0o755); err != nil {
@@ -147,7 +147,7 @@ func (b *build) artifacts() ([]artifact, error) {
 
 func (b *build) compile() (err error) {
 	path := filepath.Join(b.dir, "sigrun")
-	_, err = b.goTool("build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/sigrun")
+	_, err = b.goTool("build", "-trimpath", "-ldflags=-s -w", "-o", path, "./cmd/sigrun")
 	if err != nil {
 		return err
 	}

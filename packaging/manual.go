@@ -7,17 +7,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
 
-// A file in man/ is a man page without its title line. The program's own help replaces helpMarker, so a page cannot
-// fall behind the options.
-const helpMarker = "@HELP@\n"
-
-// manPages returns the finished pages, with names such as man/man1/sigrun-cli.1. To get the help, it builds the program
-// for this machine.
-func (r *release) manPages() (pages []entry, err error) {
+// gatherManual returns the man pages, with names such as man/man1/sigrun-cli.1, and the shells' completion scripts.
+// They come from the program itself, so they cannot fall behind its options. It builds that for this machine.
+func (r *release) gatherManual() (files []entry, err error) {
 	host := &build{release: r, os: runtime.GOOS, arch: runtime.GOARCH}
 	if host.dir, err = os.MkdirTemp("", "sigrun-manual-"); err != nil {
 		return nil, err
@@ -26,49 +23,60 @@ func (r *release) manPages() (pages []entry, err error) {
 	if err := host.compile(); err != nil {
 		return nil, err
 	}
-	files, err := os.ReadDir("man")
+	for _, script := range [][2]string{{"bash", "sigrun.bash"}, {"zsh", "_sigrun"}, {"fish", "sigrun.fish"}} {
+		text, err := host.output("completion", script[0])
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, entry{name: "completions/" + script[1], mode: 0o644, content: []byte(text)})
+	}
+	takeover, err := os.ReadFile("man/sigrun-takeover.8")
 	if err != nil {
 		return nil, err
 	}
-	for _, file := range files {
-		page, err := host.manPage(file.Name())
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file.Name(), err)
-		}
-		pages = append(pages, page)
-	}
-	return pages, nil
+	pages, err := host.manPages(nil, strings.ToLower(summary[:1])+summary[1:], `sigrun\-takeover (8)`)
+	return append(append(files, pages...), r.manPage("sigrun-takeover", "8", string(takeover))), err
 }
 
-func (b *build) manPage(file string) (entry, error) {
-	source, err := os.ReadFile(filepath.Join("man", file))
+var (
+	commandList = regexp.MustCompile(`(?m)^Commands:\n(?:  .*\n)+`)
+	commandLine = regexp.MustCompile(`(?m)^  (\S+) +(.*)$`)
+)
+
+// manPages returns the pages of a command and of all below it. related names a page to refer to, in roff.
+func (b *build) manPages(words []string, summary, related string) (pages []entry, err error) {
+	help, err := b.output(append([]string{"help"}, words...)...)
 	if err != nil {
-		return entry{}, err
+		return nil, err
 	}
-	name, section, _ := strings.Cut(file, ".")
-	text := string(source)
-	if strings.Contains(text, helpMarker) {
-		help, err := b.help(name)
+	name := strings.Join(append([]string{"sigrun"}, words...), "-")
+	roffName, seeAlso := roffEscapes.Replace(name), ""
+	for _, sub := range commandLine.FindAllStringSubmatch(commandList.FindString(help), -1) {
+		below, err := b.manPages(slices.Concat(words, sub[1:2]), sub[2], roffName+" (1)")
 		if err != nil {
-			return entry{}, err
+			return nil, err
 		}
-		text = strings.Replace(text, helpMarker, helpToRoff(help), 1)
+		pages = append(pages, below...)
+		seeAlso += ".BR " + roffEscapes.Replace(name+"-"+sub[1]) + " (1),\n"
 	}
+	text := fmt.Sprintf(".SH NAME\n%s \\- %s\n%s.SH SEE ALSO\n%s.BR %s\n",
+		roffName, roffEscapes.Replace(summary), helpToRoff(help), seeAlso, related)
+	return append(pages, b.manPage(name, "1", text)), nil
+}
+
+func (r *release) manPage(name, section, text string) entry {
 	// Hyphenation and justification would tear options and URLs apart.
 	const format = ".TH %s %s %s \"Sigrun %s\" \"Sigrun Manual\"\n.nh\n.ad l\n%s"
-	content := fmt.Appendf(nil, format, strings.ToUpper(name), section, b.date.Format(time.DateOnly), b.version, text)
-	return entry{name: "man/man" + section + "/" + file, mode: 0o644, content: content}, nil
+	content := fmt.Appendf(nil, format, strings.ToUpper(name), section, r.date.Format(time.DateOnly), r.version, text)
+	return entry{name: "man/man" + section + "/" + name + "." + section, mode: 0o644, content: content}
 }
 
-// help returns the program's help for a page such as sigrun or sigrun-cli.
-func (b *build) help(page string) (string, error) {
-	cmd := exec.Command(filepath.Join(b.dir, "sigrun"), "help")
-	cmd.Args[0] = "sigrun" // the help prints this name
-	if applet, ok := strings.CutPrefix(page, "sigrun-"); ok {
-		cmd.Args = append(cmd.Args, applet)
+func (b *build) output(args ...string) (string, error) {
+	out, err := exec.Command(filepath.Join(b.dir, "sigrun"), args...).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("sigrun %s: %w: %s", strings.Join(args, " "), err, out)
 	}
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	return string(out), nil
 }
 
 // usageLines matches a line that begins with "Usage:", and the further forms aligned below it.
@@ -80,10 +88,16 @@ var lineFormats = []struct {
 	roff    string
 }{
 	{regexp.MustCompile(`^$`), ".PP"},
-	{regexp.MustCompile(`^(\S.*):$`), ".SS $1"},                          // a heading
-	{regexp.MustCompile(`^  (\S.*?)  +(.*)$`), ".TP\n\\fB$1\\fR\n\\&$2"}, // an option and its meaning
-	{regexp.MustCompile(`^  (\S.*)$`), ".PP\n\\fB$1\\fR"},                // an option alone, or an example
-	{regexp.MustCompile(`^ +([A-Z].*)$`), ".br\n$1"},                     // a further sentence about an option
+	{regexp.MustCompile(`^Commands:$`), ".SH COMMANDS"},
+	{regexp.MustCompile(`^Examples:$`), ".SH EXAMPLES"},
+	{regexp.MustCompile(`^Options:$`), ".SH OPTIONS"},
+	{regexp.MustCompile(`^Environment:$`), ".SH ENVIRONMENT"},
+	{regexp.MustCompile(`^Exit status:$`), ".SH EXIT STATUS"},
+	{regexp.MustCompile(`^(\S.*):$`), ".SS $1"},                                   // any other heading
+	{regexp.MustCompile(`^  (?: {4})?(\S.*?)  +(.*)$`), ".TP\n\\fB$1\\fR\n\\&$2"}, // an option and its meaning
+	{regexp.MustCompile(`^  (\S.*)$`), ".PP\n\\fB$1\\fR"},                         // an option alone, or an example
+	{regexp.MustCompile(`^ +([A-Z].*)$`), ".br\n$1"},                              // a further sentence about an option
+	{regexp.MustCompile(`^Rarely .*`), ".PP\n$0"},                                 // a remark after the options
 }
 
 var roffEscapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, `"`, `\(dq`, "`", "")

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/goreleaser/nfpm/v2"
@@ -50,7 +51,7 @@ func maintainer() string {
 	return cmp.Or(os.Getenv("MAINTAINER"), "The Sigrun authors <sigrun@localhost>")
 }
 
-// writeDocuments puts the man pages, the change logs and Debian's copyright file into b.dir.
+// writeDocuments puts the manual, the change logs and Debian's copyright file into b.dir.
 func (b *build) writeDocuments() error {
 	news, err := os.ReadFile("../CHANGELOG.md")
 	if err != nil {
@@ -62,7 +63,11 @@ func (b *build) writeDocuments() error {
 		"copyright":    apacheLicense.ReplaceAll(b.licenses, []byte(apacheReference)),
 	}
 	for _, page := range b.manual {
-		files[filepath.Base(page.name)+".gz"] = gzipped(page.content)
+		if name := filepath.Base(page.name); strings.HasPrefix(page.name, "man/") {
+			files[name+".gz"] = gzipped(page.content)
+		} else {
+			files[name] = page.content
+		}
 	}
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(b.dir, name), content, 0o644); err != nil {

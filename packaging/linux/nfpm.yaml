@@ -19,6 +19,10 @@ contents:
   - {src: "${BUILD}/NEWS.gz", dst: /usr/share/doc/sigrun/, expand: true, file_info: *public}
   - {src: "${BUILD}/*.1.gz", dst: /usr/share/man/man1/, expand: true, file_info: *public}
   - {src: "${BUILD}/*.8.gz", dst: /usr/share/man/man8/, expand: true, file_info: *public}
+  - {src: "${BUILD}/sigrun.bash", dst: /usr/share/bash-completion/completions/sigrun, expand: true, file_info: *public}
+  - {src: "${BUILD}/_sigrun", dst: /usr/share/zsh/vendor-completions/, expand: true, packager: deb, file_info: *public}
+  - {src: "${BUILD}/_sigrun", dst: /usr/share/zsh/site-functions/, expand: true, packager: rpm, file_info: *public}
+  - {src: "${BUILD}/sigrun.fish", dst: /usr/share/fish/vendor_completions.d/, expand: true, file_info: *public}
   - {src: linux/deb/lintian-overrides, dst: /usr/share/lintian/overrides/sigrun, packager: deb, file_info: *public}
   - {src: linux/quorum.conf, dst: /usr/share/sigrun/, file_info: *public}
   - {src: helm/sigrun/monitoring/alerts.yaml, dst: /usr/share/sigrun/, file_info: *public}

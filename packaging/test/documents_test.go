@@ -1,7 +1,9 @@
 package test
 
 import (
+	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -11,24 +13,45 @@ func TestLintian(t *testing.T) {
 	shell(t, "lintian --allow-root --fail-on error,warning old/*.deb")
 }
 
-func TestManPagesCoverEveryAppletAndOption(t *testing.T) {
-	overview := shell(t, "dpkg-deb --extract old/*.deb manual; manual/usr/bin/sigrun help")
-	applets := regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(overview, -1)
-	if len(applets) == 0 {
-		t.Fatalf("found no applets in:\n%s", overview)
+func TestManPagesCoverEveryCommandAndOption(t *testing.T) {
+	shell(t, "dpkg-deb --extract old/*.deb manual")
+	commands := strings.Split(shell(t, `for command in $(manual/usr/bin/sigrun __complete '' | grep -v ^: | cut -f1); do
+		echo $command
+		manual/usr/bin/sigrun __complete help $command '' | sed -n "s/^[a-z]/$command &/p"
+	done`), "\n")
+	if !slices.Contains(commands, "backup verify") {
+		t.Fatalf("found only the commands %q", commands)
 	}
-	for _, match := range applets {
-		applet := match[1]
-		if applet == "entrypoint" { // only the image uses it, and the image has no manual
-			continue
-		}
-		help := shell(t, "manual/usr/bin/sigrun help "+applet+" 2>&1")
-		page := shell(t, "LC_ALL=C man --manpath manual/usr/share/man sigrun-"+applet)
+	for _, command := range commands {
+		help := shell(t, "manual/usr/bin/sigrun help "+command+" 2>&1")
+		page := shell(t, "LC_ALL=C man --manpath manual/usr/share/man sigrun-"+strings.ReplaceAll(command, " ", "-"))
 		for _, option := range regexp.MustCompile(`--[a-z][\w-]*`).FindAllString(help, -1) {
 			if !strings.Contains(page, option) {
-				t.Errorf("the page of %s lacks %s", applet, option)
+				t.Errorf("the page of %s lacks %s", command, option)
 			}
 		}
+	}
+}
+
+func TestCompletionIsShipped(t *testing.T) {
+	shell(t, `dpkg-deb --extract old/*.deb shells; cd shells/usr
+		same() {
+			bin/sigrun completion $1 | cmp - share/$2
+			tar -xzOf ../../old/*.tar.gz --wildcards "*/completions/$3" | cmp - share/$2
+		}
+		same bash bash-completion/completions/sigrun sigrun.bash
+		same zsh zsh/vendor-completions/_sigrun _sigrun
+		same fish fish/vendor_completions.d/sigrun.fish sigrun.fish`)
+}
+
+func TestProgramKnowsItsCommit(t *testing.T) {
+	commit, err := exec.Command("git", "rev-parse", "HEAD").Output()
+	if err != nil {
+		t.Skip("the source is not in a repository")
+	}
+	got := shell(t, "dpkg-deb --extract old/*.deb commit; commit/usr/bin/sigrun version")
+	if !strings.Contains(got, strings.TrimSpace(string(commit))) {
+		t.Errorf("got %q, want the commit %s", got, commit)
 	}
 }
 
