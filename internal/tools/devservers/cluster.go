@@ -134,7 +134,5 @@ func (c *cluster) announce(out report.Printer, nodes []*node) {
 		out.Result("server", listed{n.addr, n.pid(), role}, "  %s%s  pid %d  %s",
 			n.addr, c.metricsNote(i), n.pid(), role)
 	}
-	out.Say("The cluster is ready. Try: sigrun cli -c -p %d", c.ports[0].client)
-	out.Say("To see it in the browser: sigrun console -p %d", c.ports[0].client)
-	out.Say("Ctrl-C stops it and keeps the data.")
+	out.Say("The cluster is ready. %s", whatToTry("cli -c", c.ports[0].client, ""))
 }

@@ -4,6 +4,7 @@ package devservers
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"runtime"
 	"strings"
@@ -42,6 +43,15 @@ func command(env *cmdline.Env, help cmdline.Help, plan plan, launch Launcher) *c
 	})
 	plan.define(cmd)
 	return cmd
+}
+
+// whatToTry returns the last lines of a start. pidFile has the ID of a process that is worth killing, or is "".
+func whatToTry(cli string, port int, pidFile string) string {
+	text := fmt.Sprintf("Try: sigrun %s -p %d\nTo see it in the browser: sigrun console -p %[2]d\n", cli, port)
+	if pidFile != "" {
+		text += "To see a failover: kill -9 $(cat " + pidFile + ")\n"
+	}
+	return text + "Ctrl-C stops it and keeps the data."
 }
 
 // listed is a server in the output.

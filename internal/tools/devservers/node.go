@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -11,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // node is one server, which may run several times.
@@ -90,36 +91,26 @@ func (n *node) isOurProcess() bool { return n.info.Int("process_id") == int64(n.
 
 // await polls the node until ready holds for its info.
 func (n *node) await(ctx context.Context, ready func() bool) error {
-	for ctx.Err() == nil {
+	return remote.Poll(ctx, func() (bool, error) {
 		err := n.refresh(ctx)
-		if reply, ok := errors.AsType[client.Error](err); ok && strings.HasPrefix(string(reply), "NOAUTH") {
-			return fmt.Errorf("The server at %s requires a password. Set it with --password.", n.endpoint)
+		if client.IsAuthError(err) {
+			return false, fmt.Errorf("The server at %s requires a password. Set it with --password.", n.endpoint)
 		}
-		if err == nil && ready() {
-			return nil
-		}
-		clock.Sleep(pollInterval)
-	}
-	return ctx.Err()
+		return err == nil && ready(), nil
+	})
 }
 
 // refresh runs n.questions and stores the replies in n.info. After an error, info is empty.
 func (n *node) refresh(ctx context.Context) error {
-	n.info = nil
-	c, err := n.endpoint.Connect(ctx)
+	conn := remote.Config{Timeout: answerTimeout, Name: remote.ToolPrefix + "up", Verbatim: true}.To(n.endpoint)
+	defer conn.Close()
+	n.info = client.Info{}
+	replies, err := conn.DoAll(ctx, n.questions...)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, c.Close)()
-	var answers strings.Builder
-	for _, question := range n.questions {
-		reply, err := c.Do(question...)
-		if err != nil {
-			return err
-		}
-		answers.WriteString(reply.Text)
+	for _, reply := range replies {
+		maps.Copy(n.info, client.ParseInfo(reply.Text))
 	}
-	n.info = client.ParseInfo(answers.String())
 	return nil
 }

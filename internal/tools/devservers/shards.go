@@ -65,12 +65,10 @@ func (q *quorumPlan) join(ctx context.Context, groups []*group, out report.Print
 		return err
 	}
 
-	out.Say("Try: sigrun cli -c -p %d\nTo see it in the browser: sigrun console -p %[1]d", q.ports[0].client)
 	if len(groups) > q.shards {
 		out.Say("To add the spare groups: sigrun quorum shards %s", strings.Join(firsts, " "))
 	}
-	out.Say("To see a failover: kill -9 $(cat %s)\nCtrl-C stops the cluster and keeps the data.",
-		groups[q.shards-1].path(leaderFile))
+	out.Say("%s", whatToTry("cli -c", q.ports[0].client, groups[q.shards-1].path(leaderFile)))
 	return nil
 }
 

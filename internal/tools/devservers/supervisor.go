@@ -46,7 +46,8 @@ func (q *quorumPlan) run(ctx context.Context, p *processes, out report.Printer) 
 	}
 	joined := make(chan error, 1)
 	if q.shards == 0 {
-		supervisors[0].announce()
+		out.Say("The group is ok. Each member's port leads to the leader. %s",
+			whatToTry("cli", q.ports[1].client, groups[0].path(leaderFile)))
 	} else {
 		p.running.Go(func() { joined <- q.join(ctx, groups, out) }) // members are restarted meanwhile
 	}
@@ -160,20 +161,10 @@ func (s *supervisor) listMembers() {
 	}
 }
 
-// announce says what to try with a single group.
-func (s *supervisor) announce() {
-	s.out.Say("The group is ok. Each member's port leads to the leader. Try: sigrun cli -p %d\n"+
-		"To see it in the browser: sigrun console -p %[1]d\n"+
-		"To see a failover: kill -9 $(cat %s)\n"+
-		"Ctrl-C stops the group and keeps the data.", s.ports[1].client, s.path(leaderFile))
-}
-
 // watch reports and repairs what has changed since its last call. It fails when ctx has ended.
 func (s *supervisor) watch(ctx context.Context) error {
 	for _, n := range s.nodes {
-		limited, cancel := context.WithTimeout(ctx, answerTimeout)
-		_ = n.refresh(limited) // a silent member has no info, which is all that matters here
-		cancel()
+		_ = n.refresh(ctx) // a silent member has no info, which is all that matters here
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

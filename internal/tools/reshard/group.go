@@ -11,10 +11,11 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/quorum"
 	"sigrun/internal/tools/shared/cmdline"
+	"sigrun/internal/tools/shared/remote"
 )
 
-// answerTimeout is how long a member may take before the next one is asked.
-const answerTimeout = 10 * time.Second
+// connection has the time that a member may take before the next one is asked.
+var connection = remote.Config{Timeout: 10 * time.Second, Name: remote.ToolPrefix + "shards", Verbatim: true}
 
 // Group is one or more members of a quorum group. The first is the one that has answered last.
 type Group []quorum.Addr
@@ -49,44 +50,33 @@ func (g Group) is(shard client.Shard) bool {
 	})
 }
 
+// errLogin marks a refused login, which waiting will not change.
+var errLogin = errors.New("refused login")
+
 // do sends a command to one member after the other until one replies, and moves that member to the front. Each member's
 // port leads to the leader. The command must be safe to repeat.
 func (g Group) do(ctx context.Context, login client.Endpoint, command ...string) (client.Reply, error) {
 	var failure error
 	for i, member := range g {
-		reply, err := call(ctx, login.At(member.Client()), command)
-		if _, isReply := errors.AsType[client.Error](err); err == nil || isReply {
+		conn := connection.To(login.At(member.Client()))
+		reply, err := conn.Do(ctx, command...)
+		conn.Close()
+		if err == nil || remote.Refused(err) {
 			g[0], g[i] = g[i], g[0]
 			return reply, err
 		}
-		if client.IsClosed(err) {
-			err = errors.New("it has closed the connection, as a member does that has no leader")
+		if client.IsAuthError(err) || strings.Contains(err.Error(), "DENIED ") {
+			return reply, remote.Markf(errLogin, "%w", err)
 		}
-		failure = fmt.Errorf("%s does not answer: %w", member.Client(), err)
+		failure = err
 	}
 	return client.Reply{}, failure
-}
-
-func call(ctx context.Context, server client.Endpoint, command []string) (client.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	conn, err := server.Connect(ctx)
-	if err != nil {
-		return client.Reply{}, err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, conn.Close)()
-	reply, err := conn.Do(command...)
-	if err != nil && ctx.Err() != nil {
-		return reply, ctx.Err()
-	}
-	return reply, err
 }
 
 // list returns the cluster as the group knows it. That is empty if the group is in none.
 func (g Group) list(ctx context.Context, login client.Endpoint) (*client.ShardList, error) {
 	reply, err := g.do(ctx, login, "QUORUM", "SHARD", "LIST")
-	if err != nil && !replyHas(err, noCluster) {
+	if err != nil && !remote.Refused(err, noCluster...) {
 		return nil, err
 	}
 	return client.ParseShardList(reply), nil
@@ -101,13 +91,7 @@ var (
 // refusals are parts of the replies that waiting will not change. Any other error may come from a group that is
 // starting, electing a leader, or restarting its members with new settings.
 var refusals = []string{
-	"NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "without any password configured", "unknown command",
+	"NOAUTH", "NOPERM", "unknown command",
 	"the same quorum-secret", "the same cluster-databases", "cluster-cross-slot no", "Raise maxmemory",
 	"empty directories", "Remove it there first", "QUORUM RECOVER", "a cluster has at most",
-}
-
-// replyHas reports whether err is a server's reply that has one of the parts.
-func replyHas(err error, parts []string) bool {
-	reply, _ := errors.AsType[client.Error](err)
-	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(string(reply), part) })
 }

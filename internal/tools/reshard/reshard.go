@@ -16,6 +16,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -48,7 +49,7 @@ func (j Job) Run(ctx context.Context) error {
 		err := r.round(ctx)
 		switch {
 		case err == nil || j.isFinal(err):
-			return client.WithHint(err, j.Login.PasswordHint)
+			return err
 		case ctx.Err() != nil:
 			return fmt.Errorf("%w (%s). The cluster goes on with any change that it has accepted",
 				context.Cause(ctx), status)
@@ -63,11 +64,12 @@ func (j Job) Run(ctx context.Context) error {
 }
 
 func (j Job) isFinal(err error) bool {
-	if replyHas(err, notSharded) {
+	if remote.Refused(err, notSharded...) {
 		return !j.AddOnly // the chart's Job runs while the members restart with their new settings
 	}
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return isUntrusted || errors.Is(err, errWrongList) || errors.Is(err, errSuperseded) || replyHas(err, refusals)
+	return isUntrusted || errors.Is(err, errWrongList) || errors.Is(err, errSuperseded) ||
+		errors.Is(err, errLogin) || remote.Refused(err, refusals...)
 }
 
 // run is a Job, and what it has seen and printed.

@@ -116,7 +116,7 @@ func TestShardsToolEndsAtAPlainGroup(t *testing.T) {
 func TestShardsToolLogsIn(t *testing.T) {
 	g := harness.StartShards(t, 1, 1).Groups[0]
 	g.Leader().Expect("+OK", "CONFIG", "SET", "requirepass", "sesame")
-	runTool(t, 1, "shards: NOAUTH", "shards", addresses(g))
+	runTool(t, 1, ": NOAUTH", "shards", addresses(g))
 	file := filepath.Join(t.TempDir(), "password")
 	testkit.NoError(t, os.WriteFile(file, []byte("sesame\n"), 0o600))
 	t.Setenv("SIGRUN_TARGET_PASSWORD_FILE", file)
