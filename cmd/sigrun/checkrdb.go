@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
+
+	"github.com/spf13/pflag"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/persist/rdbstat"
@@ -30,47 +31,21 @@ const checkRDBUsage = "Usage: %s <rdb-file-name> " +
 
 // parseRDBOptions reads the path and the options after it. ok is false if they make no sense.
 func parseRDBOptions(args []string) (o rdbOptions, ok bool) {
-	if len(args) == 0 {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	set.BoolVar(&o.stats, "stats", false, "")
+	set.StringVar(&o.output, "output", "", "")
+	set.IntVar(&o.biggest, "biggest", 0, "")
+	format := set.String("format", "table", "")
+	if len(args) == 0 || set.Parse(args[1:]) != nil || set.NArg() > 0 || o.biggest < 0 {
 		return o, false
 	}
-	o = rdbOptions{path: args[0], biggest: -1}
-	for args = args[1:]; len(args) > 0; {
-		switch {
-		case args[0] == "--stats":
-			o.stats = true
-			args = args[1:]
-		case len(args) >= 2 && o.set(args[0], args[1]):
-			args = args[2:]
-		default:
-			return o, false
-		}
+	o.path, o.stats = args[0], o.stats || o.biggest > 0
+	o.format, ok = rdbstat.Formats[*format]
+	if o.format == rdbstat.JSON && !set.Changed("biggest") {
+		o.biggest = biggestInJSON
 	}
-
-	o.stats = o.stats || o.biggest > 0
-	if o.biggest < 0 {
-		o.biggest = 0
-		if o.format == rdbstat.JSON {
-			o.biggest = biggestInJSON
-		}
-	}
-	return o, true
-}
-
-// set stores an option that has a value, and reports whether both are valid.
-func (o *rdbOptions) set(name, value string) (ok bool) {
-	switch name {
-	case "--output":
-		o.output = value
-		return true
-	case "--format":
-		o.format, ok = rdbstat.Formats[value]
-		return ok
-	case "--biggest":
-		n, err := strconv.Atoi(value)
-		o.biggest = n
-		return err == nil && n >= 0
-	}
-	return false
+	return o, ok
 }
 
 // runCheckRDB checks a file. It returns 0 if the file is valid.

@@ -87,6 +87,7 @@ func TestToolsConnectAlike(t *testing.T) {
 		{"console", consoleLine + "$OPTIONS", "#token=", hint},
 		{"backup", "backup store $OPTIONS", "0 keys", "SIGRUN_SOURCE_PASSWORD"},
 		{"restore", "restore $DIR/store $OPTIONS", "Restored", "SIGRUN_TARGET_PASSWORD"},
+		{"status", "quorum status $OPTIONS", "not a member", hint},
 		{"shards", "quorum shards $ADDR@1 $OPTIONS", "shards: ERR", "SIGRUN_TARGET_PASSWORD"},
 	}
 	ways := []struct {

@@ -32,14 +32,16 @@ func commandTree(env *cmdline.Env) *cobra.Command {
 	cluster := env.Command(cmdline.Help{
 		Use: "cluster COMMAND", Short: "run a local cluster for development", Examples: "sigrun cluster up",
 	}, nil)
-	cluster.AddCommand(devservers.ClusterCommand(env, launchNode))
+	clusterUp, quorumUp := devservers.ClusterCommand(env, launchNode), devservers.QuorumCommand(env, launchNode)
+	clusterUp.ValidArgsFunction, quorumUp.ValidArgsFunction = completeSettings, completeSettings
+	cluster.AddCommand(clusterUp)
 	quorum := env.Command(cmdline.Help{
 		Use: "quorum COMMAND", Short: "run, inspect, reshard and repair quorum groups",
 		Long: `Runs, inspects, reshards and repairs quorum groups, which fail over by themselves.
 With the deb and rpm packages, /usr/share/sigrun/quorum.conf is an example of a member's configuration.`,
 		Examples: "sigrun quorum up",
 	}, nil)
-	quorum.AddCommand(devservers.QuorumCommand(env, launchNode), quorumtool.StatusCommand(env), reshard.Command(env))
+	quorum.AddCommand(quorumUp, quorumtool.StatusCommand(env), reshard.Command(env))
 	quorum.AddCommand(quorumtool.Commands(env, vfs.OS(""))...)
 
 	help := helpCommand(env)

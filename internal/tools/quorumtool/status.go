@@ -3,6 +3,7 @@ package quorumtool
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func StatusCommand(env *cmdline.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return client.WithHint(showStatus(env.Context(), env.Out, e), e.PasswordHint)
+		return showStatus(env.Context(), env.Out, e)
 	})
 	cmdline.Section(cmd, "Connecting")
 	server.DefineAddress(cmd, "url")
@@ -58,10 +59,12 @@ func showStatus(ctx context.Context, out report.Printer, member client.Endpoint)
 	g := gateway.New(member, clock.Real)
 	defer g.Close()
 	found, err := topology.Find(ctx, g, "")
-	if err != nil {
+	switch {
+	case errors.Is(err, gateway.ErrRevoked):
+		return fmt.Errorf("%w\n%s", err, member.PasswordHint)
+	case err != nil:
 		return err
-	}
-	if found.Kind != "quorum" && found.Kind != "shards" {
+	case found.Kind != "quorum" && found.Kind != "shards":
 		return fmt.Errorf("%s is not a member of a quorum group", member)
 	}
 	if err := listMembers(out, found.Nodes); err != nil {

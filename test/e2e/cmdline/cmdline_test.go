@@ -111,19 +111,20 @@ func TestCompletion(t *testing.T) {
 	backups, err := filepath.Glob(dir + "/store/2*")
 	testkit.NoError(t, err)
 	for line, want := range map[string]string{
-		"ba":                     "backup",
-		"backup ver":             "verify",
-		"quorum sh":              "shards",
-		"restore store --id 2":   filepath.Base(backups[0]),
-		"restore --skip-types s": "stream",
-		"restore --dir d":        ":16", // only directories
-		"migrate --source-sn":    "--source-sni",
-		"migrate a b --accept f": "functions",
-		"server --maxmemory-p":   "--maxmemory-policy",
-		"help CONFIG G":          "GET",
-		"help backup l":          "log",
-		"help @j":                "@json",
-		"completion z":           "zsh",
+		"ba":                         "backup",
+		"backup ver":                 "verify",
+		"quorum sh":                  "shards",
+		"restore store --id 2":       filepath.Base(backups[0]),
+		"restore --skip-types s":     "stream",
+		"restore --dir d":            ":16", // only directories
+		"migrate --source-sn":        "--source-sni",
+		"migrate a b --accept f":     "functions",
+		"server --maxmemory-p":       "--maxmemory-policy",
+		"quorum up -- --maxmemory-p": "--maxmemory-policy",
+		"help CONFIG G":              "GET",
+		"help backup l":              "log",
+		"help @j":                    "@json",
+		"completion z":               "zsh",
 	} {
 		stdout, _, _ := run(t, dir, "__completeNoDesc "+line)
 		if !slices.Contains(strings.Split(stdout, "\n"), want) {

@@ -20,7 +20,9 @@ func Complete(cmd *cobra.Command, option string, values func(operands []string) 
 // completePaths makes shells offer files or directories only where the help asks for one.
 func completePaths(cmd *cobra.Command) {
 	for _, f := range flagsOf(cmd) {
-		name, _ := pflag.UnquoteUsage(f)
+		name, plain := pflag.UnquoteUsage(f)
+		_ = cmd.Flags().SetAnnotation(f.Name, quotedKey, []string{f.Usage})                     // the option exists
+		f.Usage = plain                                                                         // which shells show
 		_ = cmd.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(nil, pathsFor(name))) // Complete has priority
 	}
 	if cmd.ValidArgsFunction != nil || cmd.ValidArgs != nil {

@@ -29,6 +29,7 @@ const (
 	variablesKey = "variables"
 	sectionKey   = "section " // followed by the index of the section's first option
 	rareKey      = "rare"     // of an option that the help only names
+	quotedKey    = "quoted"   // an option's text with its backquotes
 )
 
 // Command returns a command with this help, but without options or an action.
@@ -125,6 +126,7 @@ func describeFlags(flags []*pflag.Flag, width int) string {
 			rare = append(rare, "--"+f.Name)
 		} else if f.Name != "help" {
 			shown := *f
+			shown.Usage = f.Annotations[quotedKey][0]
 			shown.NoOptDefVal = "" // or each switch would end with [=true|false]
 			common.AddFlag(&shown)
 		}
