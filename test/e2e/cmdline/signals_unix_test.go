@@ -3,6 +3,8 @@
 package cmdline
 
 import (
+	"os"
+	"os/signal"
 	"syscall"
 	"testing"
 
@@ -13,6 +15,9 @@ import (
 // A terminal that closes sends SIGHUP more than once: from the kernel, and from the shell. Only a tool that is still
 // alive can stop its servers and exit with status 0.
 func TestHangUpsLetAToolCleanUp(t *testing.T) {
+	caught := make(chan os.Signal, 1)
+	signal.Notify(caught, syscall.SIGHUP) // or under nohup, the tool would inherit that the signal is ignored
+	defer signal.Stop(caught)
 	port := harness.FreePort(t)
 	up := harness.StartTool(t, nil, testkit.SigrunBinary(t), "cluster", "up", "--shards", "1", "--replicas", "0",
 		"--port", port+"@"+harness.FreePort(t), "--dir", t.TempDir())
