@@ -162,17 +162,12 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup, from deployment
 	meter := j.Out.Meter("Backing up", report.Keys, expected)
 	b.Shards = make([]archive.Shard, len(snapshot.Shards))
 	return deployment.Each(ctx, snapshot.Shards, func(ctx context.Context, i int, s *deployment.SnapshotShard) error {
-		return s.Pending.Read(ctx, func(file io.Reader) error { return writeShard(ctx, b, i, file, s.Primary, meter) })
-	})
-}
-
-// writeShard stores the snapshot of a server as shard i of b.
-func writeShard(
-	ctx context.Context, b *archive.Backup, i int, file io.Reader, of *deployment.Primary, meter *report.Meter,
-) error {
-	return b.WriteShard(ctx, i, func(w io.Writer) (err error) {
-		b.Shards[i], err = scan(io.TeeReader(file, w), of, meter)
-		return err
+		return s.Pending.Read(ctx, func(file io.Reader) error {
+			return b.WriteShard(ctx, i, func(w io.Writer) (err error) {
+				b.Shards[i], err = scan(io.TeeReader(file, w), s.Primary, meter)
+				return err
+			})
+		})
 	})
 }
 

@@ -118,16 +118,6 @@ func (p *plan) optionsBefore(b archive.Break) string {
 	return endsOf(slices.Collect(maps.Values(byShard))).options()
 }
 
-// checkResult keeps a restore without options from repeating a FLUSHALL. keys is the number in all parts.
-func (p *plan) checkResult(ctx context.Context, keys int64) error {
-	hadKeys := func(part *archive.Part) bool { return len(part.Segments) > 0 && !part.IsEmpty(ctx) }
-	if p.isDefault && p.Slots == nil && keys == 0 && slices.ContainsFunc(p.parts, hadKeys) {
-		return errors.New(`the archive ends without any keys; to undo a mistake, find it with "backup log" and ` +
-			"pass --before, or else pass --until latest")
-	}
-	return nil
-}
-
 // checkReachesEnd fails if the archive goes on after a gap that a replay from the chosen backup cannot cross.
 func (p *plan) checkReachesEnd() error {
 	for _, part := range p.parts {

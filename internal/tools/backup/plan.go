@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/restore"
 	"sigrun/internal/tools/shared/deployment"
-	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -35,36 +33,16 @@ type plan struct {
 	parts      []*archive.Part       // each requested slot is in exactly one part
 }
 
-// Open calls use with the requested data, or fails if the store lacks any of it. Archived writes are first replayed
-// into a temporary backup, so nothing is restored before the whole replay has succeeded.
-func (s Selection) Open(ctx context.Context, r Request, use func(context.Context, restore.Source) error) error {
-	temporary, discard, err := s.Loader().Temporary(ctx)
-	if err != nil {
-		return err
-	}
-	defer discard()
-	source, err := s.prepare(ctx, r, temporary)
-	if err != nil {
-		return fmt.Errorf("%w\nNothing has changed.", err)
-	}
-	return use(ctx, source)
-}
-
-func (s Selection) prepare(ctx context.Context, r Request, temporary archive.Store) (restore.Source, error) {
+// Open returns the requested data, or fails if the store lacks any of it.
+func (s Selection) Open(ctx context.Context, r Request) (restore.Source, error) {
 	p, err := s.plan(ctx, r)
 	if err == nil && s.ID != "" && r.Latest {
 		err = p.checkReachesEnd()
 	}
 	if err != nil {
-		return restore.Source{}, err
+		return restore.Source{}, fmt.Errorf("%w\nNothing has changed.", err)
 	}
-	source := p.source()
-	if p.needsReplay() {
-		if source.Backup, err = s.replay(ctx, temporary, p.parts); err != nil {
-			return source, err
-		}
-	}
-	return source, p.checkResult(ctx, source.Total().Keys)
+	return p.source(ctx), nil
 }
 
 func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
@@ -187,15 +165,24 @@ func (p *plan) needsReplay() bool {
 	})
 }
 
-// source describes the result. Its backup is the base of the first part.
-func (p *plan) source() restore.Source {
+// source describes the result.
+func (p *plan) source(ctx context.Context) restore.Source {
 	byTime := func(a, b *archive.Part) int { return cmp.Compare(a.Time, b.Time) }
 	first, last := slices.MinFunc(p.parts, byTime), slices.MaxFunc(p.parts, byTime)
-	asOf := report.Time(first.Time)
-	if p.needsReplay() && first.Time != last.Time {
-		asOf += fmt.Sprintf(" (shard %d) to %s (shard %d)", first.Owner, report.Time(last.Time), last.Owner)
+	s := restore.Source{Name: p.parts[0].Base.ID, Parts: p.parts, Selected: p.Slots, Options: p.options()}
+	s.AsOf = report.Time(first.Time)
+	if p.needsReplay() {
+		s.Name = "the archive"
 	}
-	return restore.Source{Backup: p.parts[0].Base, Selected: p.Slots, AsOf: asOf, Options: p.options()}
+	if p.needsReplay() && first.Time != last.Time {
+		s.AsOf += fmt.Sprintf(" (shard %d) to %s (shard %d)", first.Owner, report.Time(last.Time), last.Owner)
+	}
+	hadKeys := func(part *archive.Part) bool { return len(part.Segments) > 0 && !part.IsEmpty(ctx) }
+	if p.isDefault && p.Slots == nil && slices.ContainsFunc(p.parts, hadKeys) { // it must not repeat a FLUSHALL
+		s.IfEmpty = errors.New(`the archive ends without any keys; to undo a mistake, find it with "backup log" ` +
+			"and pass --before, or else pass --until latest")
+	}
+	return s
 }
 
 // options returns the options that select the plan's point, whatever the store gets later.
@@ -211,25 +198,4 @@ func (p *plan) options() string {
 		periods = append(periods, state.Period)
 	}
 	return endsOf(periods).options()
-}
-
-// replay makes a backup that has a shard for each part.
-func (s Selection) replay(ctx context.Context, to archive.Store, parts []*archive.Part) (*archive.Backup, error) {
-	b, err := archive.Begin(ctx, to, parts[0].Base.Name, parts[0].Base.Time)
-	if err != nil {
-		return nil, err
-	}
-	b.ID, b.Shards = "the archive", make([]archive.Shard, len(parts))
-	for i, p := range parts {
-		err := s.Loader().Replay(ctx, p, func(c *remote.Conn) error {
-			scratch := &deployment.Primary{Conn: c, Number: p.ShardNumber(), Slots: &p.Slots, IsShard: true}
-			return c.Snapshot(ctx, func(file io.Reader) error {
-				return writeShard(ctx, b, i, file, scratch, s.Out.Meter("Saving", report.Keys, 0))
-			})
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return b, nil
 }

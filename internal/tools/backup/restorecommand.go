@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,7 +35,8 @@ type restoreOptions struct {
 	request Request
 	untils  int // how often --until was given
 	target  cmdline.Server
-	dir     restore.Directory // also has the options that both destinations take
+	common  restore.Common
+	dir     restore.Directory
 	servers restore.Servers
 }
 
@@ -51,11 +53,12 @@ func (o *restoreOptions) define(cmd *cobra.Command) {
 		"in a cluster of groups, repeat it for each shard that has the mistake", o.addPosition)
 	set.Func("until", "replay the archive up to a `TIME` such as 2026-12-30T14:05:00Z, 10m (ago) or latest",
 		o.setUntil)
-	set.BoolVar(&o.dir.Replace, "replace", false,
+	set.BoolVar(&o.common.Replace, "replace", false,
 		"with --dir, move existing data aside; with --target, delete all existing data")
+	set.BoolVar(&o.common.DryRun, "dry-run", false, "make all checks and say what would happen, but change nothing")
 	set.Func("slots", "only the keys in this `LIST` of hash slots, such as 0-99,200, from any shard", o.addSlots)
 	set.Func("skip-types", "omit this `LIST` of types: names that TYPE returns, functions and search",
-		o.dir.SkipTypes.Add)
+		o.common.SkipTypes.Add)
 	cmdline.Complete(cmd, "until", func([]string) []string { return []string{"latest"} })
 	cmdline.Complete(cmd, "skip-types", func([]string) []string {
 		return append([]string{"functions", "search"}, value.TypeNames()...)
@@ -63,13 +66,16 @@ func (o *restoreOptions) define(cmd *cobra.Command) {
 
 	cmdline.Section(cmd, "Into a directory")
 	set.StringVar(&o.dir.Path, "dir", "", "the `DIR` of a stopped server")
-	set.StringVar(&o.dir.FileName, "dbfilename", "dump.rdb", "the `NAME` of the RDB file")
+	set.StringVar(&o.dir.FileName, "dbfilename", "",
+		"the `NAME` of the RDB file (default: dump.rdb, and any other name that the old data had)")
 	set.IntVar(&o.dir.RDBVersion, "rdb-version", 0, "`N` is 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, "+
 		"80 for Valkey 9.1, 79 for 9.0 (default: 11, for Valkey and Redis 7.2, unless the data needs more)")
 	set.IntVar(&o.request.Shard, "shard", 0, "only the slots that shard `N` had (default: each to DIR/shard-N)")
 
 	cmdline.Section(cmd, "Into a server")
-	set.StringArrayVar(&o.servers.Match, "match", nil, "only the keys that match this glob `PATTERN`; repeatable. "+
+	set.Func("db", "only the keys of database `N`, without functions and indexes. They go to the database that the "+
+		"URL ends with, as in host:6379/2, or else to N. All other databases stay, also with --replace", o.setDB)
+	set.StringArrayVar(&o.servers.Keys.Match, "match", nil, "only the keys that match this glob `PATTERN`; repeatable. "+
 		"With --match or --slots, all other keys stay, and --replace only overwrites")
 	set.BoolVar(&o.servers.KeepExisting, "keep-existing", false,
 		"with --match or --slots, restore only the keys that the target lacks")
@@ -91,6 +97,15 @@ func (o *restoreOptions) setUntil(text string) error {
 	return setTime(&o.request.Until)(text)
 }
 
+func (o *restoreOptions) setDB(text string) error {
+	db, err := strconv.ParseUint(text, 10, 30)
+	if err != nil {
+		return errors.New("expected the number of a database")
+	}
+	o.servers.Keys.OneDB, o.servers.Keys.SourceDB, o.servers.Keys.TargetDB = true, int(db), int(db)
+	return nil
+}
+
 // addSlots takes ranges that commas or spaces separate. Servers print them with spaces.
 func (o *restoreOptions) addSlots(list string) error {
 	added := new(hashslot.SlotSet)
@@ -106,7 +121,7 @@ func (o *restoreOptions) addSlots(list string) error {
 
 func (o *restoreOptions) check() error {
 	hasDir := o.dir.Path != ""
-	selectsKeys := len(o.servers.Match) > 0 || o.request.Slots != nil
+	selectsKeys := len(o.servers.Keys.Match) > 0 || o.request.Slots != nil
 	switch {
 	case hasDir == o.target.HasAddress():
 		return cmdline.Usage("expected either --dir DIR or --target URL, such as --target localhost")
@@ -116,13 +131,15 @@ func (o *restoreOptions) check() error {
 		return cmdline.Usage("--shard counts from 1, and needs --dir")
 	case o.request.Shard > 0 && o.request.Slots != nil:
 		return cmdline.Usage("expected only one of --shard and --slots")
-	case hasDir && (len(o.servers.Match) > 0 || o.servers.KeepExisting):
-		return cmdline.Usage("--match and --keep-existing need --target")
-	case o.servers.KeepExisting && (!selectsKeys || o.dir.Replace):
+	case hasDir && (!o.servers.Keys.IsAll() || o.servers.KeepExisting):
+		return cmdline.Usage("--db, --match and --keep-existing need --target")
+	case o.target.DB != 0 && !o.servers.Keys.OneDB:
+		return cmdline.Usage("the URL names a database; say with --db which one of the backup goes there")
+	case o.servers.KeepExisting && (!selectsKeys || o.common.Replace):
 		return cmdline.Usage("--keep-existing needs --match or --slots, and excludes --replace")
 	case o.dir.RDBVersion != 0 && (!hasDir || !rdb.Writable(o.dir.RDBVersion)):
 		return cmdline.Usage("--rdb-version takes 9 to 14 or 79 to 81, and needs --dir")
-	case o.dir.FileName != filepath.Base(o.dir.FileName):
+	case o.dir.FileName != "" && o.dir.FileName != filepath.Base(o.dir.FileName):
 		return cmdline.Usage("--dbfilename cannot be a path")
 	}
 	return nil
@@ -132,14 +149,21 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err := o.check(); err != nil {
 		return err
 	}
-	o.dir.TierDir, o.dir.Out = o.TierDir, o.Out
+	o.common.TierDir, o.common.Out = o.TierDir, o.Out
+	o.dir.Common, o.servers.Common = o.common, o.common
 	into := o.dir.Restore
 	if o.target.HasAddress() {
+		if o.target.NamesDatabase {
+			o.servers.Keys.TargetDB, o.target.DB = o.target.DB, 0
+		}
 		if o.servers.Target, err = o.wholeServer(&o.target); err != nil {
 			return err
 		}
-		o.servers.Replace, o.servers.Loader = o.dir.Replace, o.dir.Loader
 		into = o.servers.Restore
 	}
-	return o.Open(ctx, o.request, into)
+	source, err := o.Open(ctx, o.request)
+	if err != nil {
+		return err
+	}
+	return into(ctx, source)
 }

@@ -21,26 +21,19 @@ func (s Selection) Verify(ctx context.Context, point Point) error {
 	if err != nil {
 		return err
 	}
-	var total int64
-	for _, part := range p.parts {
-		keys, err := s.Loader().Verify(ctx, part)
-		if err != nil {
-			return err
-		}
-		total += keys
-	}
-	if err := p.checkResult(ctx, total); err != nil {
+	source, proof := p.source(ctx), "loads"
+	keys, err := s.Loader().Verify(ctx, source)
+	if err != nil {
 		return err
 	}
 	if gap := p.checkReachesEnd(); gap != nil { // only with --id, which says nothing about later histories
 		s.Out.Note("Note: %v.", gap)
 	}
-	source, proof := p.source(), "loads"
 	if p.needsReplay() {
 		proof = "replays its segments and ends with"
 	}
-	s.Out.Say("%s is good: the checksums match, and Sigrun %s %s in %s.",
-		source.ID, proof, report.Keys(total), source.Coverage())
+	s.Out.Say("%s is good: the checksums match, and Sigrun %s %s in all databases and %s.",
+		p.parts[0].Base.ID, proof, report.Keys(keys), source.Coverage())
 	return nil
 }
 
@@ -84,7 +77,7 @@ func (s Selection) verifyBackup(ctx context.Context, h history, b *archive.Backu
 		p, gap := h.untilNextBase(archive.Extend(base, h.periods))
 		state, err := p.ReadState(ctx)
 		if err == nil {
-			_, err = s.Loader().Verify(ctx, &state.Part)
+			_, err = s.Loader().Verify(ctx, restore.Source{Parts: []*archive.Part{&state.Part}})
 		}
 		failures = errors.Join(failures, gap, err)
 	}

@@ -41,8 +41,8 @@ func TestMatchTouchesNoOtherKeys(test *testing.T) {
 		t.Errorf("got the digest %s, want %s", got, want)
 	}
 
-	restore("--match", "oder:*", "--replace").ends(1, "no key matches")
-	t.restore("--target", n.Addr, "--match", "", "--replace").ends(1, "no key matches")
+	restore("--match", "oder:*", "--replace").ends(1, "there are no keys")
+	t.restore("--target", n.Addr, "--match", "", "--replace").ends(1, "there are no keys")
 	if testkit.HasCommand("TS.INFO") {
 		restore("--match", "{a}sums", "--replace").ends(1, "would delete its compaction rule")
 		restore("--match", "{a}sums", "--match", "{a}raw", "--replace").endsWith("Restored 5 keys")

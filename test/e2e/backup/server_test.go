@@ -291,10 +291,27 @@ func TestSlipsOfARestore(test *testing.T) {
 	t.restore("--id", "", "--dir", t.TempDir()).ends(2, "it is empty")
 	t.restore("--skip-types", "HASH,lists", "--dir", t.TempDir()).ends(2, `no type "lists"`)
 	t.restore("-p", "6379", "--dir", t.TempDir()).ends(2, "--target")
-	for name, warning := range map[string]string{"prod.rdb": "dbfilename is prod.rdb", "quorum": "every other member"} {
-		dir := t.TempDir()
-		testkit.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
-		t.restore("--dir", dir, "--replace").ends(0, warning)
+	dir := t.TempDir()
+	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "quorum"), nil, 0o600))
+	t.restore("--dir", dir, "--replace").ends(0, "every other member")
+}
+
+func TestServerWithAnotherFileNameLoadsTheRestore(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []harness.Kind{harness.Sigrun, harness.Valkey} {
+		for setting, shutdown := range map[string]string{"appendonly no": "SAVE", "appendonly yes": "NOSAVE"} {
+			t.Run(kind.Name+" "+setting, func(test *testing.T) {
+				t := newTool(test)
+				n := kind.Start(t, "dbfilename prod.db", setting, "repl-diskless-sync-delay 0")
+				n.Run("SET k backup")
+				t.backup(n.Addr).ends(0, "")
+				n.Run("SET k later")
+				n.Shutdown(shutdown)
+				t.restore("--dir", n.Process.Dir, "--replace").ends(0, "")
+				n.Restart()
+				n.Expect("$6\r\nbackup", "GET", "k")
+			})
+		}
 	}
 }
 
@@ -315,6 +332,6 @@ func TestMistakenFolders(t *testing.T) {
 		t, parent := newTool(test), test.TempDir()
 		testkit.NoError(t, os.MkdirAll(filepath.Join(parent, "7101", "quorum"), 0o700))
 		t.backup(harness.Sigrun.Start(t).Addr).ends(0, "")
-		t.restore("--dir", parent).ends(0, "7101 will not load the restored file")
+		t.restore("--dir", parent).ends(1, "7101 would not load the restored file")
 	})
 }

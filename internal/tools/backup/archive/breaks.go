@@ -110,8 +110,8 @@ func Breaks(ctx context.Context, backups []*Backup, periods []Period) (breaks []
 // a shard keeps its number. Elsewhere only the slots tell.
 func (p Period) heirs(later *Backup) (heirs []Period) {
 	for _, heir := range later.Alone() {
-		isHeir := p.snapshot().SlotSet().Overlaps(heir.snapshot().SlotSet())
-		if p.snapshot().Number != 0 || heir.snapshot().Number != 0 {
+		isHeir := p.Snapshot().SlotSet().Overlaps(heir.Snapshot().SlotSet())
+		if p.Snapshot().Number != 0 || heir.Snapshot().Number != 0 {
 			isHeir = p.ShardNumber() == heir.ShardNumber()
 		}
 		if isHeir {
@@ -125,7 +125,7 @@ func (p Period) heirs(later *Backup) (heirs []Period) {
 func (p Period) causeOfBreak(ctx context.Context, later []*Backup, periods []Period) Cause {
 	hasKeys := func(b *Backup) bool {
 		return slices.ContainsFunc(p.heirs(b), func(heir Period) bool {
-			return !heir.snapshot().hasSlotsOf(p.snapshot()) || !Extend(heir, periods).IsEmpty(ctx)
+			return !heir.Snapshot().hasSlotsOf(p.Snapshot()) || !Extend(heir, periods).IsEmpty(ctx)
 		})
 	}
 	cause := unproven
@@ -145,7 +145,7 @@ func (p Period) causeOfBreak(ctx context.Context, later []*Backup, periods []Per
 
 // compare tells whether the history of next includes that of p.
 func (p Period) compare(ctx context.Context, next Period) Cause {
-	was, is := p.snapshot(), next.snapshot()
+	was, is := p.Snapshot(), next.Snapshot()
 	branch := is.Origin.Branch
 	_, holdsBranch := p.Before(branch)
 	isSameRun := is.Origin.Run != "" && is.Origin.Run == was.Origin.Run
@@ -179,7 +179,7 @@ func (p Period) compare(ctx context.Context, next Period) Cause {
 
 // IsEmpty reports whether the period's base has no keys, and no writes follow it.
 func (p Period) IsEmpty(ctx context.Context) bool {
-	return p.snapshot().Keys == 0 && !p.hasWritesFrom(ctx, p.Start.Offset)
+	return p.Snapshot().Keys == 0 && !p.hasWritesFrom(ctx, p.Start.Offset)
 }
 
 // hasWritesFrom reports whether the period may change any data from an offset on. It may if it cannot be read.

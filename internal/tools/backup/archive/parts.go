@@ -78,7 +78,7 @@ func mayChangeState(content []byte) bool {
 
 // ReadState follows the shard's records through the period. It reads all segments, and so finds any that is damaged.
 func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
-	base := p.snapshot()
+	base := p.Snapshot()
 	s := &ShardState{Part: Part{Period: p, Slots: *base.SlotSet(), Time: p.BaseTime(), Owner: p.ShardNumber()}}
 	if base.Record != "" {
 		if err := s.apply([]byte(base.Record)); err != nil {

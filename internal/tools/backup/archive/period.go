@@ -76,13 +76,14 @@ func Extend(base Period, periods []Period) Period {
 	return base
 }
 
-func (p Period) snapshot() Shard { return p.Base.Shards[p.Shard] }
+// Snapshot describes the file with which the period begins.
+func (p Period) Snapshot() Shard { return p.Base.Shards[p.Shard] }
 
 // ShardNumber returns the number by which users know the period's shard.
 func (p Period) ShardNumber() int { return p.Base.Number(p.Shard) }
 
 // BaseTime returns about when the shard's snapshot began, in milliseconds since the epoch.
-func (p Period) BaseTime() int64 { return cmp.Or(p.snapshot().Time, p.Base.Time.UnixMilli()) }
+func (p Period) BaseTime() int64 { return cmp.Or(p.Snapshot().Time, p.Base.Time.UnixMilli()) }
 
 // Reach returns how far a period from Periods or Alone goes, in milliseconds since the epoch. It reads no file.
 func (p Period) Reach() int64 { return max(p.BaseTime(), lastTime(p.Segments)) }

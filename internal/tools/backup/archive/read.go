@@ -32,18 +32,6 @@ func (b *Backup) Check(ctx context.Context, progress io.Writer) error {
 	return nil
 }
 
-// CheckShard verifies the checksum of shard i, counted from 0. It also fails if the store lacks the key to decrypt the
-// file.
-func (b *Backup) CheckShard(ctx context.Context, i int, progress io.Writer) error {
-	return b.read(ctx, i, func(file io.Reader) error {
-		content, err := b.store.decrypt(b.shardPath(i), file)
-		if err == nil {
-			_, err = io.Copy(progress, content)
-		}
-		return err
-	})
-}
-
 // IsGone reports whether the store answers that it no longer has the backup.
 func (b *Backup) IsGone(ctx context.Context) bool {
 	f, err := b.store.Open(ctx, b.manifestPath())

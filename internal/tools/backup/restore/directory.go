@@ -1,11 +1,11 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
@@ -22,7 +23,7 @@ import (
 const (
 	nodesFile     = "nodes.conf"
 	oldDataFolder = "before-restore" // replaced data is moved here
-	stagedSuffix  = ".restoring"     // marks a new file until the old data has been moved
+	stagedSuffix  = ".restoring-"    // marks a new file until the old data has been moved
 )
 
 // Directory restores into the data directory of a server that is not running. It writes an RDB file, which Sigrun loads
@@ -30,90 +31,97 @@ const (
 //
 // Selected slots go into one file. Otherwise the shards of a cluster go to the folders shard-N below Path.
 type Directory struct {
+	Common
 	FS       vfs.FS
 	Path     string
-	FileName string // the server's dbfilename
-	Replace  bool   // move existing data aside
+	FileName string // the server's dbfilename; "" if the user has not said
 	// RDBVersion is the RDB version to write, as in the rdb-version setting. 0 means the newest version that both
 	// Valkey and Redis read, if the data allows it, and otherwise the backup's own.
 	RDBVersion int
-	Loader
 }
 
-// node is the directory of one server, with the slots that it gets.
+// node is the directory of one server, with what it gets.
 type node struct {
 	Directory
-	slots *hashslot.SlotSet
+	parts  []*archive.Part
+	old    dirContents
+	staged []move
 }
 
-// Restore fills the directory, and creates it if necessary. It deletes no data.
+// Restore fills the directory, and creates it if necessary. It deletes no data, and writes all new files in full before
+// it moves an old one. A dry run writes them too, and removes them again.
 func (d Directory) Restore(ctx context.Context, from Source) error {
 	nodes := d.split(from)
+	var total tally
 	for _, n := range nodes {
-		if _, err := n.admit(); err != nil {
-			return err
-		}
-	}
-	if err := from.check(ctx, d.Out); err != nil {
-		return err
-	}
-	var total int64
-	for _, n := range nodes {
-		keys, err := n.fill(ctx, from)
+		defer n.discard()
+		counts, err := n.stageAll(ctx)
 		if err != nil {
-			return err
+			return unchanged(err)
 		}
-		total += keys
+		total.add(counts)
 		if len(nodes) > 1 {
-			d.Out.Say("%s has %s in %s.", n.Path, report.Keys(keys), deployment.DescribeSlots(n.slots))
+			d.Out.Say("%s gets %s in %s.", n.Path, report.Keys(counts.keys), deployment.DescribeSlots(n.slots()))
+		}
+	}
+	if err := total.conclude(d.Out, from); err != nil {
+		return unchanged(err)
+	}
+	for _, n := range nodes {
+		if err := n.install(); err != nil {
+			return err
 		}
 	}
 	switch {
 	case len(nodes) == 1:
-	case from.Shards[0].Number != 0:
+	case from.Parts[0].Snapshot().Number != 0:
 		d.Out.Say("A shard's file can replace that shard if it is lost. To restore the whole cluster, use --target.")
 	default:
 		d.Out.Say("Start a server with cluster-enabled yes for each of the %d shards, and join them with CLUSTER MEET.",
 			len(nodes))
 	}
-	d.Out.Say("Restored %s from %s into %s: %s.", report.Keys(total), from.ID, d.Path, from.Coverage())
+	d.sayDone(report.Keys(total.keys), from, d.Path, "all databases")
 	return nil
 }
 
-func (d Directory) split(from Source) (nodes []node) {
-	byShard := map[int]*hashslot.SlotSet{}
-	for _, i := range from.shardsWith(hashslot.All()) {
-		slots := from.Shards[i].SlotSet()
-		if others := byShard[from.Number(i)]; others != nil { // slots in transit have a file of their own
-			slots = slots.Union(others)
+func (d Directory) split(from Source) (nodes []*node) {
+	for i, p := range from.Parts { // those of one shard are adjacent
+		if i == 0 || p.ShardNumber() != from.Parts[i-1].ShardNumber() {
+			nodes = append(nodes, &node{Directory: d})
 		}
-		byShard[from.Number(i)] = slots
+		n := nodes[len(nodes)-1]
+		n.parts, n.Path = append(n.parts, p), d.join(fmt.Sprintf("shard-%d", p.ShardNumber()))
 	}
-	if from.Selected != nil || len(byShard) == 1 {
-		return []node{{d, from.wanted()}}
-	}
-	for _, number := range slices.Sorted(maps.Keys(byShard)) {
-		n := node{d, byShard[number]}
-		n.Path = d.join(fmt.Sprintf("shard-%d", number))
-		nodes = append(nodes, n)
+	if from.Selected != nil || len(nodes) == 1 {
+		return []*node{{Directory: d, parts: from.Parts}}
 	}
 	return nodes
 }
 
 func (d Directory) join(name string) string { return filepath.Join(d.Path, name) }
 
-// admit checks that the directory may be filled, and returns what it holds.
-func (d Directory) admit() (found dirContents, err error) {
-	found, err = d.inspect()
-	switch {
-	case err != nil:
-	case found.inUse:
-		err = fmt.Errorf("a server is running in %s; stop it, or restore into it with --target", d.Path)
-	case len(found.data) > 0 && !d.Replace:
-		err = fmt.Errorf("%s already contains data (%s); pass --replace to move the existing files aside",
-			d.Path, strings.Join(found.data, ", "))
+func (n *node) slots() *hashslot.SlotSet {
+	slots := new(hashslot.SlotSet)
+	for _, p := range n.parts {
+		slots = slots.Union(&p.Slots)
 	}
-	return found, err
+	return slots
+}
+
+// admit checks that the directory may be filled, and notes what it holds.
+func (n *node) admit() (err error) {
+	switch n.old, err = n.inspect(); {
+	case err != nil:
+	case n.old.inUse:
+		err = fmt.Errorf("a server is running in %s; stop it, or restore into it with --target", n.Path)
+	case len(n.old.data) > 0 && !n.Replace:
+		err = fmt.Errorf("%s already contains data (%s); pass --replace to move the existing files aside",
+			n.Path, strings.Join(n.old.data, ", "))
+	case len(n.old.data) == 0 && len(n.nodesBelow()) > 0:
+		err = fmt.Errorf("the nodes in %s would not load the restored file; pass a node's own directory to --dir, "+
+			"or restore with --target", strings.Join(n.nodesBelow(), ", "))
+	}
+	return err
 }
 
 // loneNode returns the nodes.conf of a new primary with some slots. It knows no other node, so that a restored
@@ -127,104 +135,101 @@ func loneNode(slots *hashslot.SlotSet, epoch uint64) []byte {
 	return file.Format()
 }
 
-// fill writes the new files in full before it moves the old ones. It returns the number of keys.
-func (n node) fill(ctx context.Context, from Source) (int64, error) {
-	if err := vfs.MkdirDurable(n.FS, n.Path, 0o700); err != nil {
-		return 0, err
+// stageAll writes the node's new files under temporary names.
+func (n *node) stageAll(ctx context.Context) (tally, error) {
+	if err := n.admit(); err != nil {
+		return tally{}, err
 	}
-	stagedSnapshot, stagedNodes := n.join(n.FileName+stagedSuffix), n.join(nodesFile+stagedSuffix)
-	defer n.FS.Remove(stagedSnapshot) // cleans up after a failure
-	keys, err := n.stageSnapshot(ctx, from, stagedSnapshot)
-	if err != nil {
-		return 0, err
+	names := []string{n.FileName}
+	if n.FileName == "" {
+		names = n.old.namesToLoad()
 	}
-	moves := []move{{stagedSnapshot, n.join(n.FileName)}}
-
-	// nodes.conf comes last, so that after a crash no node claims slots whose keys it lacks.
-	first := from.shardsWith(n.slots)[0]
-	if shard := from.Shards[first]; shard.Slots != nil && shard.Number == 0 {
-		defer n.FS.Remove(stagedNodes)
-		err := n.stage(stagedNodes, func(w io.Writer) error {
-			_, err := w.Write(loneNode(n.slots, uint64(from.Number(first))))
-			return err
-		})
-		if err != nil {
-			return 0, err
+	first := n.addStaged(names[0])
+	counts, err := n.stageSnapshot(ctx, first)
+	for _, name := range names[1:] {
+		if err == nil {
+			err = n.stage(n.addStaged(name), fileAt(n.FS, first), copyFile)
 		}
-		moves = append(moves, move{stagedNodes, n.join(nodesFile)})
 	}
+	if len(names) > 1 {
+		n.Out.Say("The server may load any of %s, so each gets the data. --dbfilename names only one.",
+			strings.Join(names, ", "))
+	}
+	// nodes.conf comes last, so that after a crash no node claims slots whose keys it lacks.
+	if shard := n.parts[0].Snapshot(); err == nil && shard.Slots != nil && shard.Number == 0 {
+		config := bytes.NewReader(loneNode(n.slots(), uint64(n.parts[0].ShardNumber())))
+		err = n.stage(n.addStaged(nodesFile), func(use func(io.Reader) error) error { return use(config) }, copyFile)
+	}
+	return counts, err
+}
 
-	if err := n.install(moves); err != nil {
-		return 0, err
+// addStaged returns the temporary path of a new file. That is in a parent if the directory does not exist yet. The
+// directory's owner could put a link under a name that can be guessed, and so get any file from root.
+func (n *node) addStaged(name string) string {
+	dir := n.Path
+	for !vfs.Exists(n.FS, dir) && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
 	}
-	if below := n.nodesBelow(); len(below) > 0 {
-		n.Out.Warn("the nodes in %s will not load the restored file; pass a node's own directory to --dir, "+
-			"or restore with --target",
-			strings.Join(below, ", "))
+	path := filepath.Join(dir, name+stagedSuffix+rng.Hex(16))
+	n.staged = append(n.staged, move{path, n.join(name)})
+	return path
+}
+
+// discard removes the staged files that have not been installed.
+func (n *node) discard() {
+	for _, m := range n.staged {
+		_ = n.FS.Remove(m.from) // there may be none
 	}
-	return keys, nil
 }
 
 // stage writes a file in full, or not at all. The file is private, so it must belong to the user of the server.
-func (d Directory) stage(path string, write func(io.Writer) error) error {
-	dir, err := d.FS.Stat(d.Path)
-	if err != nil {
-		return err
-	}
-	// That user could put a link under a name that can be guessed, and so get any file from root.
-	temp := path + ".tmp-" + rng.Hex(16)
+func (d Directory) stage(path string, read snapshot, convert func(io.Writer, io.Reader) error) error {
+	temp := path + rng.Hex(16)
 	defer d.FS.Remove(temp) // no later attempt would replace it
 	return vfs.ReplaceFile(d.FS, path, temp, 0o600, func(w io.Writer) error {
-		if err := vfs.HandOver(w, dir); err != nil {
+		dir, err := d.FS.Stat(d.Path)
+		if err == nil {
+			err = vfs.HandOver(w, dir)
+		}
+		if err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			return err
 		}
-		return write(w)
+		return read(func(file io.Reader) error { return convert(w, file) })
 	})
 }
 
 // install moves the old data aside, and then the staged files into place.
-func (d Directory) install(staged []move) error {
-	old, err := d.admit() // again, because the download may have taken long
-	if err != nil {
+func (n *node) install() error {
+	if err := n.admit(); err != nil { // again, because the download may have taken long
 		return err
 	}
-	if len(old.data) == 0 {
-		return d.moveAll(staged)
-	}
-	oldDataDir, err := vfs.FreeName(d.FS, d.join(oldDataFolder))
+	oldDataDir, err := vfs.FreeName(n.FS, n.join(oldDataFolder))
 	if err != nil {
-		return err
-	}
-	defer d.FS.Remove(oldDataDir) // succeeds only if the folder is still empty
-	if err := vfs.MkdirDurable(d.FS, oldDataDir, 0o700); err != nil {
 		return err
 	}
 	var moves []move
-	for _, name := range old.data {
-		moves = append(moves, move{d.join(name), filepath.Join(oldDataDir, name)})
+	for _, name := range n.old.data {
+		moves = append(moves, move{n.join(name), filepath.Join(oldDataDir, name)})
 	}
-	if err := d.moveAll(append(moves, staged...)); err != nil {
-		return err
+	if !n.DryRun {
+		defer n.FS.Remove(oldDataDir)                                     // succeeds only if the folder is empty
+		if err := vfs.MkdirDurable(n.FS, oldDataDir, 0o700); err != nil { // with the directory itself
+			return err
+		}
+		if err := n.moveAll(append(moves, n.staged...)); err != nil {
+			return err
+		}
 	}
-	d.Out.Say("Moved the old data to %s. Delete that directory when you no longer need it.", oldDataDir)
-	d.warnOfPitfalls(old)
-	return nil
-}
-
-// warnOfPitfalls says why the server that has written the old data may not load the new.
-func (d Directory) warnOfPitfalls(old dirContents) {
-	if slices.Contains(old.data, "quorum") {
-		d.Out.Warn("this directory belonged to a quorum group member, which must be the first in quorum-members; " +
+	if len(moves) > 0 {
+		n.Out.Say("The old data (%s) goes to %s. Delete that directory when you no longer need it.",
+			strings.Join(n.old.data, ", "), oldDataDir)
+	}
+	if slices.Contains(n.old.data, "quorum") {
+		n.Out.Warn("this directory belonged to a quorum group member, which must be the first in quorum-members; " +
 			"on every other member, move the quorum directory and all RDB files out of the data directory, " +
 			"or the old data will return")
 	}
-	if slices.Contains(old.data, d.FileName) {
-		return
-	}
-	for _, name := range old.snapshots {
-		d.Out.Warn("if the server's dbfilename is %s, rename %s to %[1]s, or the server will start empty",
-			name, d.FileName)
-	}
+	return nil
 }
 
 type move struct{ from, to string }

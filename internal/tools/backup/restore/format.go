@@ -1,94 +1,89 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
 )
 
 // snapshot hands an RDB file to use. It may be called several times.
 type snapshot func(use func(file io.Reader) error) error
 
-// stageSnapshot writes an RDB file with the node's slots to path, and returns the number of its keys.
-func (n node) stageSnapshot(ctx context.Context, from Source, path string) (keys int64, err error) {
-	files := from.shardsWith(n.slots)
-	first := files[0]
-	isOneFile := len(files) == 1 && isWholeFile(from.Backup, first, n.slots)
-	if isOneFile && n.RDBVersion == 0 && len(n.SkipTypes) == 0 {
-		return from.Shards[first].Keys, n.writeSnapshot(path, func(use func(io.Reader) error) error {
-			meter := n.Out.Meter("Restoring", report.Bytes, from.Shards[first].RDBSize)
-			return from.Decode(ctx, first, func(file io.Reader) error { return use(io.TeeReader(file, meter)) })
+// stageSnapshot writes an RDB file with the node's parts to path.
+func (n *node) stageSnapshot(ctx context.Context, path string) (tally, error) {
+	first := n.parts[0]
+	if len(n.parts) == 1 && isWholeFile(first) && n.RDBVersion == 0 && len(n.SkipTypes) == 0 {
+		err := n.writeSnapshot(path, func(use func(io.Reader) error) error {
+			meter := n.Out.Meter("Restoring", report.Bytes, first.Snapshot().RDBSize)
+			return first.Base.Decode(ctx, first.Shard, func(file io.Reader) error {
+				return use(io.TeeReader(file, meter))
+			})
 		})
+		return tally{keys: first.Snapshot().Keys}, Explain(first.Base, err)
 	}
 
 	// Only a server reads all versions, and knows the type of each key.
-	s, err := n.load(ctx, from.Backup, first, n.slots)
+	s, err := n.load(ctx, first)
 	if err != nil {
-		return 0, err
+		return tally{}, err
 	}
 	defer s.close()
-	for _, i := range files[1:] {
-		if err := n.merge(ctx, s, from.Backup, i); err != nil {
-			return 0, err
+	for _, p := range n.parts[1:] {
+		if err := n.merge(ctx, s, p); err != nil {
+			return tally{}, err
 		}
 	}
-	s.leftOut.report(n.Out)
-	if keys, err = s.countKeys(ctx); err != nil {
-		return 0, err
+	if slots := n.slots(); slots.Len() < hashslot.Slots { // a group that replaces a lost shard checks them
+		s.server.Persist().SetShardRecord((&shards.Record{Slots: *slots}).Encode)
 	}
 	if _, err := s.Do(ctx, "SAVE"); err != nil {
-		return 0, err
+		return tally{}, err
 	}
-	return keys, n.writeSnapshot(path, func(use func(io.Reader) error) error {
-		file, err := vfs.Open(s.files, s.snapshotPath())
+	return s.tally, n.writeSnapshot(path, fileAt(s.files, s.snapshotPath()))
+}
+
+func fileAt(files vfs.FS, path string) snapshot {
+	return func(use func(io.Reader) error) error {
+		file, err := vfs.Open(files, path)
 		if err != nil {
 			return err
 		}
 		defer file.Close()
 		return use(file)
-	})
+	}
 }
 
-// merge copies the node's slots from shard i of b into a scratch server.
-func (n node) merge(ctx context.Context, into *scratch, b *archive.Backup, i int) error {
-	source, err := n.load(ctx, b, i, n.slots)
+// merge copies another part into a scratch server.
+func (n *node) merge(ctx context.Context, into *scratch, p *archive.Part) error {
+	source, err := n.load(ctx, p)
 	if err != nil {
 		return err
 	}
 	defer source.close()
-	into.leftOut.add(source.leftOut)
-	info, err := into.Info(ctx, "default")
+	into.add(source.tally)
+	t, err := into.asTarget(ctx, hashslot.All())
 	if err != nil {
 		return err
 	}
-	t := newTarget(&deployment.Primary{Conn: into.Conn, Info: info, Slots: hashslot.All()})
 	if err := t.copyDefinitions(ctx, source, false); err != nil {
 		return err
 	}
-	if err := t.copyKeys(ctx, source, n.Out.Meter("Merging", report.Keys, 0).Add); err != nil {
-		return err
-	}
-	return t.checkComplete(ctx)
+	return cmp.Or(t.copyKeys(ctx, source, n.Out.Meter("Merging", report.Keys, 0).Add), t.checkComplete(ctx))
 }
 
 // writeSnapshot writes the version that the user has asked for. The default is the newest one that both Valkey and
 // Redis read. If that would lose anything, the snapshot stays as it is.
 func (d Directory) writeSnapshot(path string, read snapshot) error {
-	write := func(convert func(io.Writer, io.Reader) error) error {
-		return d.stage(path, func(w io.Writer) error {
-			return read(func(file io.Reader) error { return convert(w, file) })
-		})
-	}
-
-	err := write(func(w io.Writer, file io.Reader) error {
+	err := d.stage(path, read, func(w io.Writer, file io.Reader) error {
 		if d.RDBVersion == 0 {
 			return rdb.ConvertExactly(w, file, rdb.VersionRedis72)
 		}
@@ -107,10 +102,12 @@ func (d Directory) writeSnapshot(path string, read snapshot) error {
 	case !isUnreadable && !errors.Is(err, rdb.ErrOtherVersion):
 		return err
 	}
-	return write(func(w io.Writer, file io.Reader) error {
-		_, err := io.Copy(w, file)
-		return err
-	})
+	return d.stage(path, read, copyFile)
+}
+
+func copyFile(w io.Writer, file io.Reader) error {
+	_, err := io.Copy(w, file)
+	return err
 }
 
 func describeUnsupported(e *rdb.UnsupportedError) error {

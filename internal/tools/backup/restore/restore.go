@@ -1,5 +1,5 @@
-// Package restore loads a backup into a data directory, into running servers, or into a scratch server to verify it.
-// It checks all checksums and keys before it changes anything.
+// Package restore loads backups and archived writes into a data directory, into running servers, or into a scratch
+// server to verify them. It has read and checked all of the data before it changes anything.
 package restore
 
 import (
@@ -13,80 +13,84 @@ import (
 	"sigrun/internal/tools/shared/report"
 )
 
-// Source is the data to restore: the keys of some slots in a backup, whichever of its files have them.
+// Source is the data to restore.
 type Source struct {
-	*archive.Backup
-	// Selected has the slots that the user has asked for, all of which are in the backup. It is nil for the whole data.
+	Name  string          // a backup's ID, or "the archive"
+	Parts []*archive.Part // each wanted slot is in exactly one
+	// Selected has the slots that the user has asked for. It is nil for the whole data.
 	Selected *hashslot.SlotSet
 	// AsOf tells the user which time the data shows.
 	AsOf string
 	// Options are those of "sigrun restore" that select the same point again, such as "--id ID".
 	Options string
+	// IfEmpty, unless nil, is the error for a result without any keys.
+	IfEmpty error
 }
 
-func (s Source) wanted() *hashslot.SlotSet { return cmp.Or(s.Selected, hashslot.All()) }
-
-// shardsWith returns the indexes of the shards that have any of the slots.
-func (s Source) shardsWith(slots *hashslot.SlotSet) (indexes []int) {
-	for i, shard := range s.Shards {
-		if shard.SlotSet().Overlaps(slots) {
-			indexes = append(indexes, i)
-		}
-	}
-	return indexes
-}
-
-// Coverage describes the databases, the slots and the time, for the last line of a tool.
+// Coverage describes the slots and the time, for the last line of a tool.
 func (s Source) Coverage() string {
-	return fmt.Sprintf("all databases and %s, as of %s", deployment.DescribeSlots(s.wanted()), s.AsOf)
+	return fmt.Sprintf("%s, as of %s", deployment.DescribeSlots(cmp.Or(s.Selected, hashslot.All())), s.AsOf)
 }
 
-// check reads the files that have wanted slots.
-func (s Source) check(ctx context.Context, out report.Printer) error {
-	meter := out.Meter("Checking", report.Bytes, s.Total().Size)
-	for _, i := range s.shardsWith(s.wanted()) {
-		if err := s.CheckShard(ctx, i, meter); err != nil {
-			return Explain(s.Backup, err)
+// Verify loads the parts one after the other, as a restore would, and returns the number of their keys.
+func (l Loader) Verify(ctx context.Context, from Source) (keys int64, err error) {
+	var counts tally
+	for _, p := range from.Parts {
+		s, err := l.load(ctx, p)
+		if err != nil {
+			return 0, err
 		}
+		counts.add(s.tally)
+		s.close()
+	}
+	return counts.keys, counts.conclude(l.Out, from)
+}
+
+// tally counts the keys of a source.
+type tally struct {
+	keys     int64 // those that come back
+	skipped  int64 // excluded by --skip-types
+	expired  int64
+	existing int64 // selected keys that the target already has, and keeps
+}
+
+func (t *tally) add(more tally) {
+	*t = tally{t.keys + more.keys, t.skipped + more.skipped, t.expired + more.expired, t.existing + more.existing}
+}
+
+// conclude says what is left out of all parts, and fails if the source must not be empty.
+func (t tally) conclude(out report.Printer, from Source) error {
+	if t.skipped > 0 {
+		out.Say("Left out %s because of --skip-types.", report.Keys(t.skipped))
+	}
+	if t.expired > 0 {
+		out.Say("Left out %s that expired after the backup.", report.Keys(t.expired))
+	}
+	if t.keys+t.skipped+t.existing == 0 {
+		return from.IfEmpty
 	}
 	return nil
 }
 
-// Verify loads a part into a scratch server as a restore would, and returns the number of its keys.
-func (l Loader) Verify(ctx context.Context, p *archive.Part) (keys int64, err error) {
-	var s *scratch
-	if len(p.Segments) > 0 {
-		s, err = l.replay(ctx, p)
-	} else {
-		s, err = l.load(ctx, p.Base, p.Shard, &p.Slots)
-	}
-	if err != nil {
-		return 0, err
-	}
-	defer s.close()
-	s.leftOut.report(l.Out)
-	return s.countKeys(ctx)
+// Common has the options that both destinations take.
+type Common struct {
+	Loader
+	// Replace moves a directory's data aside, or deletes that of servers. If only some keys are selected, it overwrites
+	// those instead.
+	Replace bool
+	DryRun  bool // stop after the last check, before anything changes
 }
 
-// leftOut counts the keys of a backup that do not come back.
-type leftOut struct {
-	skipped int64 // excluded by --skip-types
-	expired int64
+// sayDone prints the last line.
+func (c Common) sayDone(keys string, from Source, into, databases string) {
+	verb := "Restored"
+	if c.DryRun {
+		verb = "Nothing has changed. Without --dry-run, this would restore"
+	}
+	c.Out.Say("%s %s from %s into %s: %s and %s.", verb, keys, from.Name, into, databases, from.Coverage())
 }
 
-func (l *leftOut) add(more leftOut) {
-	l.skipped += more.skipped
-	l.expired += more.expired
-}
-
-func (l leftOut) report(out report.Printer) {
-	if l.skipped > 0 {
-		out.Say("Left out %s because of --skip-types.", report.Keys(l.skipped))
-	}
-	if l.expired > 0 {
-		out.Say("Left out %s that expired after the backup.", report.Keys(l.expired))
-	}
-}
+func unchanged(err error) error { return fmt.Errorf("%w\nNothing has changed.", err) }
 
 // Explain adds advice to an error from reading b.
 func Explain(b *archive.Backup, err error) error {

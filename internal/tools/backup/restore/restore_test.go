@@ -28,14 +28,13 @@ func backupOf(t *testing.T, file string) Source {
 		_, err := io.WriteString(w, file)
 		return err
 	}))
-	return Source{Backup: b}
+	return Source{Parts: []*archive.Part{{Period: b.Alone()[0], Slots: *hashslot.All()}}}
 }
 
 func TestVerifyLoadsValues(t *testing.T) {
 	const head, tail = "REDIS0009\x02\x01k\x02", "\xff\x00\x00\x00\x00\x00\x00\x00\x00" // a set of two
 	verify := func(members string) error {
-		part := archive.Part{Period: backupOf(t, head+members+tail).Alone()[0], Slots: *hashslot.All()}
-		_, err := quiet.Verify(t.Context(), &part)
+		_, err := quiet.Verify(t.Context(), backupOf(t, head+members+tail))
 		return err
 	}
 	testkit.NoError(t, verify("\x01a\x01b"))
@@ -62,7 +61,7 @@ func TestFailureLeavesDirectoryAsItWas(t *testing.T) {
 			left--
 			return f
 		})
-		d := Directory{FS: faulty, Path: "/restored", FileName: "dump.rdb", Replace: true, Loader: quiet}
+		d := Directory{FS: faulty, Path: "/restored", Replace: true, Loader: quiet}
 		failure := d.Restore(t.Context(), b)
 		reached = left < 0
 
@@ -89,17 +88,17 @@ func TestSnapshotOfAnyNameIsData(t *testing.T) {
 		disk := vfs.NewMem()
 		testkit.NoError(t, vfs.WriteFileAtomic(disk, "/my.db", []byte(header+"old"), 0o600))
 		testkit.NoError(t, vfs.WriteFileAtomic(disk, "/redis.env", []byte("REDIS_PORT=6379"), 0o600))
-		var warnings strings.Builder
-		d := Directory{FS: disk, Path: "/", FileName: "dump.rdb", Loader: quiet}
-		d.Out.Err = &warnings
+		d := Directory{FS: disk, Path: "/", Loader: quiet}
 		if err := d.Restore(t.Context(), backupOf(t, header)); err == nil || !strings.Contains(err.Error(), "(my.db)") {
 			t.Fatalf("%s: got %v, want an error naming my.db", header, err)
 		}
 
 		d.Replace = true
 		testkit.NoError(t, d.Restore(t.Context(), backupOf(t, header)))
-		if _, err := disk.Stat("/my.db"); err == nil || !strings.Contains(warnings.String(), "dbfilename is my.db") {
-			t.Errorf("%s: the server would start on its old snapshot, after the warnings %q", header, &warnings)
+		for name, want := range map[string]string{"my.db": "", "dump.rdb": "", "before-restore/my.db": "old"} {
+			if got, _ := vfs.ReadFile(disk, "/"+name); string(got) != header+want {
+				t.Errorf("%s holds %q, want %q", name, got, header+want)
+			}
 		}
 	}
 }

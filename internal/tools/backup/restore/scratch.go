@@ -1,12 +1,15 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,7 +21,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/netio"
-	"sigrun/internal/quorum/shards"
 	"sigrun/internal/server"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
@@ -48,8 +50,9 @@ type Loader struct {
 type scratch struct {
 	*remote.Conn
 	workspace
-	server  *server.Server
-	leftOut leftOut
+	server *server.Server
+	part   *archive.Part // what it has loaded
+	tally
 }
 
 // workspace is where a scratch server has its files.
@@ -91,60 +94,48 @@ func (w workspace) discard() {
 	_ = w.files.Remove(w.dir)
 }
 
-// load starts a scratch server with the keys that shard i of b has in some slots, without the types to skip. Its clock
-// stands still, so that the data does not change while it is copied. The caller must close it.
-func (l Loader) load(ctx context.Context, b *archive.Backup, i int, slots *hashslot.SlotSet) (*scratch, error) {
+// load starts a scratch server with the keys of a part, without the types to skip. The caller must close it.
+//
+// No key expires before the last archived effect, so each effect finds the data that it found at first. The server's
+// clock stands still, so that the data does not change while it is copied.
+func (l Loader) load(ctx context.Context, p *archive.Part) (*scratch, error) {
 	w, err := l.newWorkspace()
 	if err != nil {
 		return nil, err
 	}
-	if err := l.extract(ctx, b, i, w); err != nil {
+	if err := l.extract(ctx, p, w); err != nil {
 		w.discard()
-		return nil, Explain(b, err)
+		return nil, Explain(p.Base, err)
 	}
-	s, err := startScratch(w, b.Total().Databases, clock.NewManual(clock.Real.Wall()), nil)
+	s, err := startScratch(w, clock.NewManual(clock.Real.Wall()), l.replayOf(ctx, p))
 	if err != nil {
 		w.discard()
-		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", b.Number(i), b.ID, err)
+		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", p.ShardNumber(), p.Base.ID, err)
 	}
-	s.declareSlots(slots)
-	loaded, err := s.countKeys(ctx)
-	shard := b.Shards[i]
-	if isWholeFile(b, i, slots) {
-		s.leftOut.expired = shard.Keys - loaded
-	} else if err == nil {
-		err = s.keepSlots(ctx, slots.Intersect(shard.SlotSet()))
+	s.part = p
+	if isWholeFile(p) {
+		err = s.count(ctx)
+		s.expired = p.Snapshot().Keys - s.keys
+	} else {
+		err = s.deleteIf(ctx, func(_ int, key string) bool { return !p.Slots.Has(hashslot.Slot([]byte(key))) })
 	}
-	if err == nil {
-		err = s.remove(ctx, l.SkipTypes)
-	}
-	if err != nil {
+	if err := cmp.Or(err, s.remove(ctx, l.SkipTypes), s.count(ctx)); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-// isWholeFile reports whether all keys in the file of shard i belong to a restore of some slots.
-func isWholeFile(b *archive.Backup, i int, slots *hashslot.SlotSet) bool {
-	return !b.IsPartial() && b.Shards[i].SlotSet().Without(slots).Empty()
+// isWholeFile reports whether a part is exactly the file of a backup.
+func isWholeFile(p *archive.Part) bool {
+	return len(p.Segments) == 0 && !p.Base.IsPartial() && p.Slots == *p.Snapshot().SlotSet()
 }
 
-// declareSlots makes the server's snapshots say which slots they cover. A group that replaces a lost shard checks that.
-// The server has had no client yet.
-func (s *scratch) declareSlots(slots *hashslot.SlotSet) {
-	if slots.Len() < hashslot.Slots {
-		s.server.Persist().SetShardRecord((&shards.Record{Slots: *slots}).Encode)
-	}
-}
-
-// keepSlots deletes the keys of all other slots.
-func (s *scratch) keepSlots(ctx context.Context, slots *hashslot.SlotSet) error {
-	others := hashslot.All().Without(slots)
-	if others.Empty() {
-		return nil
-	}
-	return dataset.Scan(ctx, s.Conn, others, 0, func(_ int, keys []string) error { return s.deleteKeys(ctx, keys) })
+// deleteIf deletes the unwanted keys of all databases. The scan also deletes those that have expired.
+func (s *scratch) deleteIf(ctx context.Context, isUnwanted func(db int, key string) bool) error {
+	return dataset.Scan(ctx, s.Conn, nil, 0, func(db int, keys []string) error {
+		return s.deleteKeys(ctx, slices.DeleteFunc(keys, func(key string) bool { return !isUnwanted(db, key) }))
+	})
 }
 
 // deleteKeys deletes keys in the selected database.
@@ -153,36 +144,37 @@ func (s *scratch) deleteKeys(ctx context.Context, keys []string) error {
 	return err
 }
 
-func (s *scratch) countKeys(ctx context.Context) (int64, error) {
+// count brings the number of keys up to date.
+func (s *scratch) count(ctx context.Context) error {
 	info, err := s.Info(ctx, "keyspace")
-	return info.Keys(), err
+	s.keys = info.Keys()
+	return err
 }
 
-func (l Loader) extract(ctx context.Context, b *archive.Backup, i int, w workspace) error {
+func (l Loader) extract(ctx context.Context, p *archive.Part, w workspace) error {
 	f, err := vfs.Create(w.files, w.snapshotPath(), 0o600)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	size := b.Shards[i].RDBSize
+	size := p.Snapshot().RDBSize
 	if err := f.Truncate(size); err != nil { // growing step by step would take several times the memory
 		return err
 	}
-	meter := l.Out.Meter(fmt.Sprintf("Loading shard %d", b.Number(i)), report.Bytes, size)
-	return b.Extract(ctx, i, io.MultiWriter(f, meter))
+	meter := l.Out.Meter(fmt.Sprintf("Loading shard %d", p.ShardNumber()), report.Bytes, size)
+	return p.Base.Extract(ctx, p.Shard, io.MultiWriter(f, meter))
 }
 
 // startScratch starts a server from the files in w. replay is server.Options.Replay.
-func startScratch(w workspace, databases int, now clock.Clock, replay func(*exec.Replayer) error) (*scratch, error) {
-	const usualDatabases = 16
+func startScratch(w workspace, now clock.Clock, replay func(*exec.Replayer) error) (*scratch, error) {
 	cfg := config.New(config.Options{
 		FS: config.Files(w.files), WorkDir: w.dir, Version: version.Valkey, Memory: server.Memory,
 	})
 	err := errors.Join(
 		cfg.Assign(config.Port, "0"),
 		cfg.Assign(config.Save, ""),
-		cfg.Assign(config.RDBVersion, strconv.Itoa(rdb.Version)), // rdb.Convert reads no other version
-		cfg.Assign(config.Databases, strconv.Itoa(max(databases, usualDatabases))),
+		cfg.Assign(config.RDBVersion, strconv.Itoa(rdb.Version)),  // rdb.Convert reads no other version
+		cfg.Assign(config.Databases, strconv.Itoa(math.MaxInt32)), // those that stay empty cost nothing
 	)
 	if w.onDisk {
 		err = errors.Join(err, cfg.Assign(config.TierDir, w.dir), cfg.Assign(config.MaxMemory, scratchMemory))

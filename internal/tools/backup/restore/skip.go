@@ -37,7 +37,7 @@ func (types Types) has(name string) bool {
 	return slices.ContainsFunc(types, func(listed string) bool { return strings.EqualFold(listed, name) })
 }
 
-// remove deletes all data of these types from the scratch server, and counts the keys in s.leftOut.
+// remove deletes all data of these types from the scratch server, and counts those keys.
 func (s *scratch) remove(ctx context.Context, types Types) error {
 	if len(types) == 0 {
 		return nil
@@ -67,7 +67,7 @@ func (s *scratch) remove(ctx context.Context, types Types) error {
 				unwanted = append(unwanted, keys[i])
 			}
 		}
-		s.leftOut.skipped += int64(len(unwanted))
+		s.skipped += int64(len(unwanted))
 		return s.deleteKeys(ctx, unwanted)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"sigrun/internal/base/glob"
 	"sigrun/internal/tools/shared/dataset"
@@ -15,38 +16,28 @@ import (
 // A restore of some keys goes into a target that is in use. It deletes all other keys from each scratch server, and
 // then copies what is left. It writes no other key, function or index.
 
-// keyCounts counts the selected keys in one pass over the backup.
-type keyCounts struct {
-	existing  int64  // keys that the target already has, and keeps
-	conflicts int64  // the existing keys that differ from the backup
-	conflict  string // the name of one conflicting key
-}
+// selectsKeys reports whether the user has asked for only some of the keys in a database.
+func (r *run) selectsKeys() bool { return len(r.Keys.Match) > 0 || r.source.Selected != nil }
 
-// selectsKeys reports whether the user has asked for only some of the keys.
-func (r *run) selectsKeys() bool { return len(r.Match) > 0 || r.source.Selected != nil }
-
-// matches reports whether key matches any Match pattern, or there are none. It records which patterns matched.
-func (r *run) matches(key string) bool {
-	isSelected := len(r.Match) == 0
-	for _, pattern := range r.Match {
-		if glob.Match([]byte(pattern), []byte(key)) {
-			isSelected, r.hasMatched[pattern] = true, true
-		}
+// isUnselected reports whether the user has not asked for a key. It records which patterns have matched.
+func (r *run) isUnselected(db int, key string) bool {
+	for _, pattern := range r.Keys.Match {
+		r.hasMatched[pattern] = r.hasMatched[pattern] || r.Keys.HasDB(db) && glob.Match([]byte(pattern), []byte(key))
 	}
-	return isSelected
+	return !r.Keys.Has(db, key)
 }
 
-// selectKeys leaves only the keys in a scratch server that have to be copied.
+// selectKeys leaves only the keys in a scratch server that have to be copied, each in the database that it goes to.
 func (r *run) selectKeys(ctx context.Context, source *scratch) error {
-	err := dataset.Scan(ctx, source.Conn, nil, 0, func(_ int, keys []string) error {
-		return source.deleteKeys(ctx, slices.DeleteFunc(keys, r.matches))
-	})
-	if err != nil {
+	if err := source.deleteIf(ctx, r.isUnselected); err != nil {
+		return err
+	}
+	if _, err := source.Do(ctx, "SWAPDB", strconv.Itoa(r.Keys.SourceDB), strconv.Itoa(r.Keys.TargetDB)); err != nil {
 		return err
 	}
 	for _, t := range r.targets {
 		err := dataset.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
-			if err := t.Conn.Select(ctx, db); err != nil {
+			if err := t.Conn.Select(ctx, db); err != nil || !r.selectsKeys() {
 				return err
 			}
 			if r.Replace {
@@ -58,7 +49,7 @@ func (r *run) selectKeys(ctx context.Context, source *scratch) error {
 			return err
 		}
 	}
-	return nil
+	return source.count(ctx)
 }
 
 // checkRules fails if overwriting one of the keys would delete a compaction rule to or from a series that stays.
@@ -97,43 +88,44 @@ func (r *run) dropExisting(ctx context.Context, source *scratch, t *target, keys
 			existing = append(existing, keys[i])
 		}
 	}
-	r.counts.existing += int64(len(existing))
+	source.existing += int64(len(existing))
 	if !r.KeepExisting {
 		differing, err := verify.Pair{Source: source.Conn, Target: t.Conn}.Read(ctx, existing)
 		if err != nil {
 			return err
 		}
 		for key := range differing {
-			r.counts.conflicts++
-			r.counts.conflict = key
+			r.conflicts++
+			r.conflict = key
 		}
 	}
 	return source.deleteKeys(ctx, existing)
 }
 
 // checkSelection fails if the trial has found nothing to restore, or keys about which the user has to decide.
-func (r *run) checkSelection() error {
-	unmatched := slices.DeleteFunc(slices.Clone(r.Match), func(pattern string) bool { return r.hasMatched[pattern] })
-	if len(unmatched) > 0 {
-		return fmt.Errorf("no key matches %q as of %s, apart from any that have expired since; if the keys were "+
-			"deleted before that time, choose an earlier one with --until, --before or --id", unmatched, r.source.AsOf)
+func (r *run) checkSelection(total tally) error {
+	missing := r.Keys
+	missing.Match = slices.DeleteFunc(slices.Clone(r.Keys.Match), func(glob string) bool { return r.hasMatched[glob] })
+	if len(missing.Match) > 0 || r.Keys.OneDB && total.keys+total.existing == 0 {
+		return fmt.Errorf("there are no keys %s as of %s, apart from any that have expired since; if they were "+
+			"deleted before that time, choose an earlier one with --until, --before or --id", missing, r.source.AsOf)
 	}
-	if r.counts.conflicts > 0 {
+	if r.conflicts > 0 {
 		return fmt.Errorf("the target has other values for %s, such as %.100q; pass --replace to overwrite only the "+
 			"selected keys, or --keep-existing to restore only the missing ones",
-			report.Keys(r.counts.conflicts), r.counts.conflict)
+			report.Keys(r.conflicts), r.conflict)
 	}
 	return nil
 }
 
-// describeCopied describes the copied keys for the final summary line.
-func (r *run) describeCopied() string {
-	text := report.Keys(r.copied)
-	if len(r.Match) > 0 {
-		text += fmt.Sprintf(" matching %q", r.Match)
+// describe names the copied keys for the last line.
+func (r *run) describe(total tally) string {
+	text := report.Keys(total.keys)
+	if len(r.Keys.Match) > 0 {
+		text += fmt.Sprintf(" matching %q", r.Keys.Match)
 	}
-	if r.counts.existing > 0 {
-		text += fmt.Sprintf(" (and kept %s that the target has already)", report.Keys(r.counts.existing))
+	if total.existing > 0 {
+		text += fmt.Sprintf(" (and kept %s that the target has already)", report.Keys(total.existing))
 	}
 	return text
 }

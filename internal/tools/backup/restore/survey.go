@@ -15,7 +15,9 @@ var (
 	dataNames = []string{"*.rdb.search", "*.aof", "nodes*.conf", "appendonlydir", "quorum"}
 	aofNames  = []string{"*.manifest"}            // in the folder of an AOF
 	nodeNames = []string{"nodes*.conf", "quorum"} // in the directory of a cluster node or a member of a group
-	lockNames = []string{"lock", ".*.lock", "nodes*.conf.lock"}
+	// spareNames are copies and leftovers of snapshots, which no server loads.
+	spareNames = []string{"*.rdb.*", "temp-*", "unreplicated-*", "rescued.rdb"}
+	lockNames  = []string{"lock", ".*.lock", "nodes*.conf.lock"}
 )
 
 // otherServers are the names of processes that take none of Sigrun's locks.
@@ -25,6 +27,7 @@ var otherServers = []string{"valkey-server", "redis-server"}
 type dirContents struct {
 	data      []string // the entries that a server may load
 	snapshots []string // the RDB files in data
+	aofs      []string // the appendfilename of each AOF
 	inUse     bool
 }
 
@@ -35,18 +38,32 @@ func (d Directory) inspect() (found dirContents, err error) {
 	}
 	for _, e := range entries {
 		name := e.Name()
-		holdsAOF := len(d.matching(d.join(name), aofNames)) > 0
+		manifests := d.matching(d.join(name), aofNames)
+		for _, path := range manifests {
+			found.aofs = append(found.aofs, strings.TrimSuffix(filepath.Base(path), ".manifest"))
+		}
 		isSnapshot := strings.HasSuffix(name, ".rdb") || d.isRenamedSnapshot(name)
 		if isSnapshot {
 			found.snapshots = append(found.snapshots, name)
 		}
-		if holdsAOF || isSnapshot || name == d.FileName || matches(name, dataNames) {
+		if len(manifests) > 0 || isSnapshot || name == d.FileName || matches(name, dataNames) {
 			found.data = append(found.data, name)
 		}
 	}
 	found.inUse = vfs.Entered(d.Path) || d.hasOtherServer() || d.isLocked(".") ||
 		slices.ContainsFunc(found.data, d.isLocked)
 	return found, err
+}
+
+// namesToLoad returns each name under which the server of the old data may look for the new. Its settings are unknown,
+// and an RDB file with another name than the default may be the server's own, or one that a user has set aside.
+// Without any, only the name of the AOF is known. Servers take an RDB file under that name for an AOF of the old kind.
+func (c dirContents) namesToLoad() []string {
+	names := slices.DeleteFunc(slices.Clone(c.snapshots), func(name string) bool { return matches(name, spareNames) })
+	if len(names) == 0 {
+		names = c.aofs
+	}
+	return slices.Compact(slices.Sorted(slices.Values(append(names, "dump.rdb"))))
 }
 
 // rdbMagics are how RDB files begin: with a name, and the first digit of their version.

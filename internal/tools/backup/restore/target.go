@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/definitions"
 	"sigrun/internal/tools/shared/deployment"
@@ -31,23 +31,33 @@ func newTarget(s *deployment.Primary) *target {
 	return &target{Primary: s, search: search, gaps: map[string]string{}}
 }
 
-func (t *target) checkWritable(ctx context.Context, databases int) error {
-	if t.Info.IsReplica() {
-		return fmt.Errorf("%s is a replica; restore into its primary", t.Conn.Addr)
-	}
-	if err := t.Conn.Select(ctx, max(databases-1, 0)); err != nil {
-		return fmt.Errorf("the backup needs %d databases: %w", databases, err)
-	}
-	if err := t.Conn.Select(ctx, 0); err != nil {
-		return err
+// asTarget lets a scratch server take the keys of some slots.
+func (s *scratch) asTarget(ctx context.Context, slots *hashslot.SlotSet) (*target, error) {
+	info, err := s.Info(ctx, "default")
+	return newTarget(&deployment.Primary{Conn: s.Conn, Info: info, Slots: slots}), err
+}
+
+func (t *target) checkWritable(ctx context.Context) error {
+	switch {
+	case t.Info.IsReplica():
+		return fmt.Errorf("%s is a replica; restore into its primary", t.Addr)
+	case t.Info.Int("shard_slots_to_move") > 0:
+		return fmt.Errorf("the cluster of %s is moving slots; wait until QUORUM SHARD LIST shows none to move", t.Addr)
+	case t.Info["evicted_keys"] == "" || t.Info["maxmemory"] == "":
+		return fmt.Errorf("the INFO of %s lacks maxmemory or evicted_keys, so nothing would show that it keeps the "+
+			"data; restore into a temporary server, and copy from there with sigrun migrate", t.Addr)
 	}
 	return t.CheckSlots(ctx)
 }
 
-// content names some data that the server has, or returns "" if it is empty.
-func (t *target) content(ctx context.Context) (string, error) {
-	if info, err := t.Conn.Info(ctx, "keyspace"); err != nil || info.Keys() > 0 {
-		return report.Keys(info.Keys()), err
+// content names some data that the server has in the selected databases, or returns "" if there is none.
+func (t *target) content(ctx context.Context, in dataset.Selection) (string, error) {
+	info, err := t.Conn.Info(ctx, "keyspace")
+	if keys := in.MaxKeys(info); err != nil || keys > 0 {
+		return report.Keys(keys) + " " + in.String(), err
+	}
+	if in.OneDB {
+		return "", nil
 	}
 	if libraries, err := t.Conn.Libraries(ctx); err != nil || len(libraries) > 0 {
 		return "functions", err
@@ -58,7 +68,14 @@ func (t *target) content(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-func (t *target) flush(ctx context.Context) (err error) {
+// flush deletes what content names, except for the definitions of search.
+func (t *target) flush(ctx context.Context, in dataset.Selection) (err error) {
+	if in.OneDB { // FLUSHDB would drop indexes, which do not come back with a single database
+		return in.Scan(ctx, t.Conn, nil, 0, func(_ int, keys []string) error {
+			_, err := t.DoAll(ctx, remote.ForKeys("UNLINK", keys)...)
+			return err
+		})
+	}
 	if _, err := t.Conn.Do(ctx, "FLUSHALL", "SYNC"); err != nil { // the new data needs the memory
 		return err
 	}
@@ -104,12 +121,11 @@ func (t *target) copySearch(ctx context.Context, source *scratch, dropOthers boo
 	return err
 }
 
-func (t *target) takesKeysOf(shard archive.Shard) bool {
-	return t.Slots.Overlaps(shard.SlotSet())
-}
-
 // copyKeys copies the keys in the target's slots, and tells count the size of each batch.
 func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
+	if !t.Slots.Overlaps(&source.part.Slots) {
+		return nil
+	}
 	copier := dataset.New(dataset.Pair{Source: source.Conn, Target: t.Conn}, t.Info)
 	copier.KeepsExisting = t.keepsExisting
 	err := dataset.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
