@@ -9,6 +9,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -153,10 +154,6 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup, from deployment
 
 	var expected int64
 	for _, s := range snapshot.Shards {
-		const staleSeconds = 15 // by default, a primary pings its replicas every 10 s
-		if silent := s.Info.Int("master_last_io_seconds_ago"); silent > staleSeconds {
-			j.Out.Warn("%s is a replica that has not heard from its primary for %d seconds", s.Addr, silent)
-		}
 		expected += s.Info.Keys()
 	}
 	meter := j.Out.Meter("Backing up", report.Keys, expected)
@@ -177,7 +174,11 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Durati
 	}
 	pruned, err := newest.Prune(ctx, j.Keep, span, j.Out.Meter("Checking the backups to keep", report.Bytes, 0))
 	for _, b := range pruned.Damaged {
-		j.Out.Warn("%s does not count toward --keep, because it is %v", b.ID, b.Problem)
+		if errors.Is(b.Problem, archive.ErrDamaged) {
+			err = errors.Join(err, fmt.Errorf("%s is %w; check the store, and delete that backup", b.ID, b.Problem))
+		} else {
+			j.Out.Warn("%s does not count toward --keep, because it is %v", b.ID, b.Problem)
+		}
 	}
 	for _, b := range pruned.Spared {
 		j.Out.Warn("keeping %s (%s), because the source may have lost data around then; see backup verify, and "+
@@ -193,7 +194,7 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Durati
 		j.Out.Say("Removed %d files with writes from before the oldest backup.", pruned.Segments)
 	}
 	if err != nil {
-		return fmt.Errorf("the backup is complete, but removing old ones has failed: %w", err)
+		return fmt.Errorf("the new backup is complete, but --keep has met a problem: %w", err)
 	}
 	return nil
 }

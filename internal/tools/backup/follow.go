@@ -49,7 +49,14 @@ type supervisor struct {
 // The exception is a source that has never been backed up and cannot be followed, which is most likely a wrong option.
 func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) error {
 	j.Name, j.segmentTime = j.name(), segmentTime
-	earlier, err := j.awaitHistory(ctx)
+	var earlier history
+	err := j.awaitStore(ctx, func(ctx context.Context) error {
+		backups, err := archive.List(ctx, j.Store)
+		if err == nil {
+			earlier, err = readHistory(ctx, j.Store, j.Name, backups)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -71,27 +78,16 @@ func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) er
 	return s.failures
 }
 
-func (j Job) readStore(ctx context.Context) (history, error) {
-	backups, err := archive.List(ctx, j.Store)
-	if err != nil {
-		return history{}, err
-	}
-	return readHistory(ctx, j.Store, j.Name, backups)
-}
-
-// awaitHistory reads what the store has, and waits for a store that is down.
-func (j Job) awaitHistory(ctx context.Context) (history, error) {
+// awaitStore repeats read until it succeeds, or ctx ends.
+func (j Job) awaitStore(ctx context.Context, read func(context.Context) error) error {
 	var reminder report.Reminder
-	for {
-		h, err := j.readStore(ctx)
-		if err == nil {
-			return h, nil
-		}
+	for err := read(ctx); err != nil; err = read(ctx) {
 		reminder.Warn(j.Out, "cannot read the store, trying again until it works: %v", err)
 		if !clock.SleepContext(ctx, firstRetry) {
-			return history{}, err
+			return err
 		}
 	}
+	return nil
 }
 
 func (s *supervisor) run() error {

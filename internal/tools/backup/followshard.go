@@ -55,12 +55,8 @@ func newShardArchiver(s *supervisor, number int) *shardArchiver {
 // run archives the shard's stream, resuming from the store if possible, and takes a base backup whenever the stream
 // lacks one.
 func (a *shardArchiver) run(ctx context.Context) error {
-	var reminder report.Reminder
-	for err := a.resume(ctx); err != nil; err = a.resume(ctx) {
-		reminder.Warn(a.Out, "cannot read the store, trying again until it works: %v", err)
-		if !clock.SleepContext(ctx, firstRetry) {
-			return err
-		}
+	if err := a.parent.awaitStore(ctx, a.resume); err != nil {
+		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	var bases sync.WaitGroup

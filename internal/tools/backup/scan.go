@@ -26,7 +26,10 @@ func scan(file io.Reader, of *deployment.Primary, meter *report.Meter) (archive.
 
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
 	shard.Number, shard.Position, shard.Members = of.Number, sink.position, of.Members()
-	shard.Time, shard.Origin = of.Info.Int("server_time_usec")/1000, archive.OriginOf(of.Info)
+	shard.Origin = archive.OriginOf(of.Info)
+	if now := of.Info.Int("server_time_usec") / 1000; now != 0 { // a replica's data is as old as its last news
+		shard.Time = now - 1000*max(of.Info.Int("master_last_io_seconds_ago"), 0)
+	}
 	if of.IsShard {
 		shard.SetSlots(of.Slots)
 	}

@@ -132,6 +132,17 @@ func TestDamagedBackupChangesNothing(test *testing.T) {
 	t.restored("--id", ids[0]).Expect(":6", "DBSIZE")
 }
 
+func TestKeepFailsIfABackupIsDamaged(test *testing.T) {
+	t := newTool(test)
+	n := fill(harness.Sigrun.Start(t), classicData)
+	t.backup(n.Addr).ends(0, "")
+	t.backup(n.Addr).ends(0, "")
+	damaged := t.list("complete")[1]
+	testkit.NoError(t, os.Truncate(filepath.Join(t.store, damaged, "shard-1.rdb.zst"), 10))
+	t.backup(n.Addr, "--keep", "2").ends(1, damaged+" is damaged")
+	t.wantListed("complete", 2)
+}
+
 func TestBrokenTransferIsNoBackup(test *testing.T) {
 	t := newTool(test)
 	n := fill(harness.Sigrun.Start(t), []string{"DEBUG POPULATE 20000"})

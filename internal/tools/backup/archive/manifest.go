@@ -78,7 +78,7 @@ type Shard struct {
 	SHA256    string   `json:"sha256"`    // checksum of the stored file
 	// Position is where the snapshot lies in the server's replication stream. It is zero if that is unknown.
 	Position replstream.Position `json:"position,omitzero"`
-	// Time is the server's time just before the snapshot, in milliseconds since the epoch. It is 0 if that is unknown.
+	// Time is when the data was last known to be current, in Unix milliseconds by the server's clock, or 0.
 	Time int64 `json:"time,omitempty"`
 	// Members has the addresses of the server's quorum group. They lead a restarted archiver to the shard.
 	Members []string `json:"members,omitempty"`
@@ -162,13 +162,11 @@ func (s Shard) invalid() bool {
 	return s.Databases < 1 || s.Position.DB < 0 || slices.ContainsFunc(s.Slots, outOfRange)
 }
 
-// Total returns the sums of Keys, RDBSize and Size, and the most Databases.
+// Total returns the sums of Keys and Size.
 func (m *Manifest) Total() (total Shard) {
 	for _, s := range m.Shards {
 		total.Keys += s.Keys
-		total.RDBSize += s.RDBSize
 		total.Size += s.Size
-		total.Databases = max(total.Databases, s.Databases)
 	}
 	return total
 }

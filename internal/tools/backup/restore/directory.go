@@ -236,22 +236,19 @@ type move struct{ from, to string }
 
 // moveAll renames the files one by one, syncing after each. After a failure it undoes the renames.
 func (d Directory) moveAll(moves []move) error {
-	for i, m := range moves {
-		if err := d.FS.Rename(m.from, m.to); err != nil {
-			return errors.Join(err, d.moveBack(moves[:i]))
-		}
-		if err := d.FS.SyncDir(filepath.Dir(m.to)); err != nil {
-			return errors.Join(err, d.moveBack(moves[:i+1]))
-		}
+	if len(moves) == 0 {
+		return nil
 	}
-	return nil
-}
-
-func (d Directory) moveBack(moves []move) error {
-	for _, m := range slices.Backward(moves) {
-		if err := d.FS.Rename(m.to, m.from); err != nil {
-			return err
-		}
+	m := moves[0]
+	if err := d.FS.Rename(m.from, m.to); err != nil {
+		return err
+	}
+	err := d.FS.SyncDir(filepath.Dir(m.to))
+	if err == nil {
+		err = d.moveAll(moves[1:])
+	}
+	if err != nil {
+		return errors.Join(err, d.FS.Rename(m.to, m.from))
 	}
 	return nil
 }
