@@ -75,7 +75,7 @@ func (o *restoreOptions) define(cmd *cobra.Command) {
 	cmdline.Section(cmd, "Into a server")
 	set.Func("db", "only the keys of database `N`, without functions and indexes. They go to the database that the "+
 		"URL ends with, as in host:6379/2, or else to N. All other databases stay, also with --replace", o.setDB)
-	set.StringArrayVar(&o.servers.Keys.Match, "match", nil, "only the keys that match this glob `PATTERN`; repeatable. "+
+	set.StringArrayVar(&o.servers.Keys.Match, "match", nil, "only keys that match this glob `PATTERN`; repeatable. "+
 		"With --match or --slots, all other keys stay, and --replace only overwrites")
 	set.BoolVar(&o.servers.KeepExisting, "keep-existing", false,
 		"with --match or --slots, restore only the keys that the target lacks")
