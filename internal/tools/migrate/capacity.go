@@ -2,18 +2,23 @@ package migrate
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/definitions"
 	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/settings"
 	"sigrun/internal/tools/shared/verify"
 )
 
 // This file has the rules about what the target can hold.
 
-// databases refuses a target that lacks a database.
+// databases refuses a target that lacks a database. If it does not say how many it has, the trial finds out.
 func (c *checker) databases() {
 	for _, p := range c.pairs() {
 		count := p.to.settings.Field("databases").Int()
@@ -22,7 +27,7 @@ func (c *checker) databases() {
 		}
 		for _, db := range slices.Sorted(maps.Keys(p.from.info.Databases())) {
 			needed := p.Selection.TargetOf(db)
-			isUsed := len(c.surveys[p.index].examples[db]) > 0 || p.Selection.HasDB(db) && len(p.Selection.Match) == 0
+			isUsed := len(c.surveys[p.index].examples[db]) > 0 || p.Selection.HasDB(db) && !hasPatterns(p.Selection)
 			if isUsed && count > 0 && int64(needed) >= count {
 				c.refuse("The source uses database %d, but the target has only %d databases. To copy one database "+
 					"into another, add their numbers to the URLs.", needed, count)
@@ -32,52 +37,119 @@ func (c *checker) databases() {
 	}
 }
 
-// memoryGap is the name of the gap for a target that is too small.
-const memoryGap = "memory"
+// The names of the gaps for a target that is too small: by an estimate, and once it has the data.
+const (
+	memoryGap = "memory"
+	roomGap   = "room"
+)
+
+// countedMemory returns the bytes that a server compares with its maxmemory.
+func countedMemory(info client.Info) int64 {
+	return info.Int("used_memory") - info.Int("mem_not_counted_for_evict")
+}
+
+// dataMemory is countedMemory without the replication backlog, which only Sigrun does not count.
+func dataMemory(info client.Info) int64 {
+	if info.IsSigrun() {
+		return countedMemory(info)
+	}
+	return countedMemory(info) - min(info.Int("mem_replication_backlog"), info.Int("repl_backlog_size"))
+}
+
+// roomToGoOn returns how many bytes each primary of the target must have free: half of its share of what the source
+// has, because servers need different amounts for the same data. It is huge if the source has no limit, or if the
+// target has other applications.
+func (j *job) roomToGoOn(ctx context.Context) (free int64, err error) {
+	for _, p := range j.source.primaries {
+		if p.info.Int("maxmemory") == 0 || !j.options.Selection.IsAll() {
+			return math.MaxInt64, nil
+		}
+		info, err := p.Info(ctx, "default")
+		if err != nil {
+			return 0, err
+		}
+		free += max(info.Int("maxmemory")-dataMemory(info), 0)
+	}
+	return free / 2 / int64(len(j.target.primaries)), nil
+}
+
+// shortage says why a primary of the target cannot go on with so many bytes of data, or returns "". It needs the room
+// from roomToGoOn, but never more than a tenth of its limit.
+func (j *job) shortage(to client.Info, data, room int64) string {
+	limit := cmp.Or(to.Int("maxmemory"), to.Int("total_system_memory"))
+	advice := "Raise its maxmemory"
+	room = min(room, limit/10)
+	isCache := strings.HasPrefix(to["maxmemory_policy"], "allkeys") && j.options.Selection.IsAll()
+	switch isFull := isCache || room < limit/100; {
+	case isFull && j.isGoingBack():
+		room = -limit / 4
+	case isFull:
+		room = -limit / 100 // a full server hovers around its limit
+	case !to.IsSigrun() && (to["repl_backlog_active"] == "1" || j.chooseMethod() == byReplication):
+		room += to.Int("repl_backlog_size")
+		advice += ", or lower its repl-backlog-size, which is " + megabytes(to.Int("repl_backlog_size"))
+	}
+	if j.limitsTarget() {
+		advice += ", or pass --no-way-back, so that it may compress values and use its tier"
+	} else {
+		limit += to.TierCapacity()
+	}
+	if data+room <= limit {
+		return ""
+	}
+	return fmt.Sprintf("about %s to go on, and has %s. %s.", megabytes(data+room), megabytes(limit), advice)
+}
 
 // memory compares the share of the data that each primary of the target would get with its limit. The estimate leaves
 // out all overhead, so that it refuses only a target that would have to compress the data.
-func (c *checker) memory() {
+func (c *checker) memory(ctx context.Context) error {
+	room, err := c.roomToGoOn(ctx)
 	for _, to := range c.target.primaries {
-		needed := to.info.Int("used_memory_startup")
+		info, data := maps.Clone(to.info), to.info.Int("used_memory_startup")
+		if c.setUps.copy(func(d settings.Difference) bool { return d.Name == "maxmemory" }) {
+			info["maxmemory"] = c.source.primaries[0].info["maxmemory"]
+		}
 		if !c.options.Selection.IsAll() { // the other keys stay, and must not be evicted
-			needed = countedMemory(to.info) + to.info.ColdBytes()
+			data = dataMemory(info) + info.ColdBytes()
 		}
-		for i, from := range c.source.primaries {
-			needed += c.shareOf(from, c.surveys[i], to)
+		for _, survey := range c.surveys {
+			data += c.shareOf(survey, to)
 		}
-		limit := cmp.Or(to.info.Int("maxmemory"), to.info.Int("total_system_memory"))
-		if !c.limitsTarget() {
-			limit += to.info.TierCapacity()
-		}
-		if c.isGoingBack() {
-			limit += wayBackSlack(to.info)
-		}
-		if limit == 0 || needed <= limit || c.Source.Keys == 0 {
-			continue
-		}
-		text := fmt.Sprintf("The data may not fit: %s would need about %s, and has room for %s.",
-			to.Addr, megabytes(needed), megabytes(limit))
-		if c.limitsTarget() {
-			text += " With --no-way-back, it may compress values and use its tier."
-		}
-		if c.Method == byReplication { // the cutover looks at the real size
-			c.warn("%s", text)
-		} else {
-			c.gaps[memoryGap] = text
+		hidesSize := c.source.any(func(s *serverFacts) bool { return s.info["used_memory"] == "" })
+		if info["maxmemory"] == "" || hidesSize && info["maxmemory"] != "0" {
+			c.gaps[memoryGap] = "A server hides its memory, so check yourself that the data fits."
+		} else if text := c.shortage(info, data, room); text != "" && c.Source.Keys > 0 {
+			c.gaps[memoryGap] = "The data may not fit: " + to.Addr + " would need " + text
 		}
 	}
+	return err
+}
+
+// measureRoom adds a gap if a primary of the target, which has the data, would soon refuse writes or evict keys.
+func (j *job) measureRoom(ctx context.Context, gaps verify.Gaps) error {
+	room, err := j.roomToGoOn(ctx)
+	for _, to := range j.target.primaries {
+		info, infoErr := to.Info(ctx, "everything")
+		if err = cmp.Or(err, infoErr); err != nil {
+			return err
+		}
+		info["maxmemory"] = cmp.Or(to.changes.found["maxmemory"], info["maxmemory"]) // prepareTarget may have raised it
+		if text := j.shortage(info, dataMemory(info)+info.ColdBytes(), room); text != "" {
+			gaps[roomGap] = to.Addr + " needs " + text
+		}
+	}
+	return nil
 }
 
 // shareOf estimates how many bytes of a primary's data go to a primary of the target, by the number of keys.
-func (c *checker) shareOf(from *server, survey *keySurvey, to *server) int64 {
-	keys := float64(survey.keysIn(to.slots))
-	if selection := c.options.Selection; len(selection.Match) == 0 { // the survey may be a sample
-		keys *= float64(selection.MaxKeys(from.info)) / float64(max(survey.seen, 1))
+func (c *checker) shareOf(from *keySurvey, to *server) int64 {
+	keys := float64(from.keysIn(to.slots))
+	if selection := c.options.Selection; !hasPatterns(selection) { // the survey may be a sample
+		keys *= float64(selection.MaxKeys(from.info)) / float64(max(from.seen, 1))
 	}
-	bytes := from.info.Int("used_memory_dataset") + from.info.ColdBytes()
+	bytes := min(from.info.Int("used_memory_dataset"), dataMemory(from.info)) + from.info.ColdBytes()
 	if !to.isSigrun() {
-		bytes = cmp.Or(from.info.Int(uncompressedSize), bytes)
+		bytes = cmp.Or(from.info.Int("sigrun_uncompressed_bytes"), bytes)
 	}
 	return int64(float64(bytes) * keys / float64(max(from.info.Keys(), 1)))
 }
@@ -87,36 +159,19 @@ var knownModules = []string{"ReJSON", "json", "bf", "search", "timeseries", "vec
 
 func addUnknownModules(gaps verify.Gaps, modules []string) {
 	for _, name := range modules {
-		if !slices.Contains(knownModules, name) {
+		if name == "" {
+			gaps["modules"] = "The source hides its modules, which may keep data outside of keys. " + verify.LeftOut
+		} else if !slices.Contains(knownModules, name) {
 			gaps["module:"+name] = "The module " + name + " may keep data outside of keys. " + verify.LeftOut
 		}
 	}
 }
 
-// modules looks for module data that the comparison could miss, or that the target could not load.
+// modules looks for module data that the comparison could miss. The trial shows whether the target can load it.
 func (c *checker) modules(from, to *server) {
 	addUnknownModules(c.gaps, from.modules)
 	if to.setting("rdb-skip-modules") == "yes" && c.Method == byReplication && c.options.Sample > 0 {
 		c.gaps["skipped-modules"] = "The target leaves out module data that it cannot load, and a sample may miss that."
-	}
-	if from.isSigrun() { // it always has its modules, and the trial shows whether their data matters
-		return
-	}
-	for _, name := range from.modules {
-		if !slices.Contains(to.modules, name) && name != "lua" {
-			c.warn("The target lacks the module %s. The copy fails if the module holds data.", name)
-		}
-	}
-}
-
-// randomTypes are the types whose copies on a replica may differ by chance.
-var randomTypes = []string{"TDIS-TYPE", "TopK-TYPE"}
-
-func (c *checker) types(_, _ *server) {
-	for _, kind := range randomTypes {
-		if c.Types[kind] > 0 && c.Method == byReplication {
-			c.warn("Values of the type %s may differ on a replica. The run then needs --accept type:%[1]s.", kind)
-		}
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/settings"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -26,7 +28,8 @@ const (
 //
 //   - A problem (refuse) ends the run before anything has changed.
 //   - A warning (warn) is only shown.
-//   - A gap is something that cannot be copied or compared. It is a problem unless the user has accepted it by name.
+//   - A gap is something that cannot be copied or compared, or a way in which the target protects the data less than
+//     the source. It is a problem unless the user has accepted it by name.
 //
 // All rules run even after a problem, so the user sees everything at once.
 type checker struct {
@@ -34,6 +37,7 @@ type checker struct {
 	*job
 	gaps    verify.Gaps
 	surveys []*keySurvey // one for each primary of the source
+	setUps  setUps
 }
 
 // check looks for all that could prevent a migration or surprise the user. It changes nothing, except that it may
@@ -44,22 +48,19 @@ func check(ctx context.Context, j *job, reopened *fence) (*Report, error) {
 	}
 	c := &checker{job: j, gaps: verify.Gaps{}}
 	c.Types = map[string]int{}
-	for _, step := range []func(context.Context) error{c.commands, c.surveyKeys, c.summarize, c.setUp} {
+	c.method()
+	steps := []func(context.Context) error{c.commands, c.surveyKeys, c.summarize, c.setUp, c.memory, c.clocks}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
-
-	// The first rule sets Method, which the others read.
-	for _, rule := range []func(){
-		c.method, c.cutOver, c.roles, c.selection, c.targetData, c.addresses, c.databases, c.memory,
-	} {
+	for _, rule := range []func(){c.cutOver, c.roles, c.selection, c.targetData, c.addresses, c.databases} {
 		rule()
 	}
 	for _, p := range j.pairs() {
-		for _, rule := range []func(from, to *server){c.modules, c.types, c.definitions, c.clocks} {
-			rule(p.from, p.to)
-		}
+		c.modules(p.from, p.to)
+		c.definitions(p.from, p.to)
 	}
 	c.addGaps()
 	if len(c.Problems) == 0 {
@@ -95,29 +96,30 @@ func (c *checker) addGaps() {
 
 // commands looks for commands that clients have used, and that the target lacks.
 func (c *checker) commands(ctx context.Context) error {
-	for _, p := range c.pairs() {
-		reads, err := missingCommands(ctx, p.Pair, c.gaps)
-		if err != nil {
-			return err
-		}
-		if len(reads) > 0 {
-			c.warn("The target lacks commands that clients have used: %s.", strings.Join(reads, ", "))
-		}
+	reads, err := c.missingCommands(ctx, c.gaps)
+	if len(reads) > 0 {
+		c.warn("The target lacks commands that clients have used: %s.", strings.Join(reads, ", "))
 	}
-	return nil
+	return err
 }
+
+// hasPatterns reports whether only a look at each key shows how many are selected.
+func hasPatterns(s dataset.Selection) bool { return len(s.Match)+len(s.Exclude) > 0 }
 
 // summarize describes both sides. With a selection, it counts only the selected keys.
 func (c *checker) summarize(ctx context.Context) error {
 	selection := c.options.Selection
 	c.Source, c.Target = c.source.summary(selection), c.target.summary(selection.Reversed())
-	if len(selection.Match) == 0 {
+	if hasPatterns(selection) {
+		c.Source.Keys = 0
+		for _, survey := range c.surveys {
+			c.Source.Keys += survey.seen
+		}
+	}
+	if len(selection.Match) == 0 { // --replace deletes the keys that are excluded too
 		return nil
 	}
-	c.Source.Keys, c.Target.Keys = 0, 0
-	for _, survey := range c.surveys {
-		c.Source.Keys += survey.seen
-	}
+	c.Target.Keys = 0
 	for _, p := range c.target.primaries {
 		err := selection.Reversed().Scan(ctx, p.Conn, nil, 0, func(_ int, keys []string) error {
 			c.Target.Keys += int64(len(keys))
@@ -145,34 +147,29 @@ func (s *side) summary(selection dataset.Selection) Summary {
 	return sum
 }
 
-// method chooses how to copy.
-func (c *checker) method() {
-	o := c.options
-	c.WayBack = c.promisesWayBack()
-	var noPsync error
-	for _, p := range c.source.primaries {
-		noPsync = cmp.Or(noPsync, p.noPsync)
-	}
+// chooseMethod returns how to copy. Replication needs two single servers that can each be the other's replica.
+func (j *job) chooseMethod() string {
+	src, dst := j.source.primaries[0], j.target.primaries[0]
+	areSingle := j.source.found.IsSingle() && j.target.found.IsSingle()
+	canSwapRoles := areSingle && cmp.Or(src.noFailover, src.noConfig, dst.noReplicaOf, dst.noConfig, dst.noPsync) == nil
 	switch {
-	case o.Scan || noPsync != nil:
-		c.Method = byScan
-		if noPsync != nil {
-			c.warn("Replication is not possible (%v).", noPsync)
-		}
-		c.warn("A copy by SCAN is consistent only once writes have stopped, " +
-			"and they must stop for a whole pass over the data.")
-	case c.WayBack && c.canSwapRoles():
-		c.Method = byReplication
-	default:
-		c.Method = byStream
+	case j.options.Scan || j.source.any(func(s *serverFacts) bool { return s.noPsync != nil }):
+		return byScan
+	case canSwapRoles && j.promisesWayBack() && !hasPatterns(j.options.Selection):
+		return byReplication
 	}
+	return byStream
 }
 
-// canSwapRoles reports whether each side is one server that can be the other's replica.
-func (c *checker) canSwapRoles() bool {
-	src, dst := c.source.primaries[0], c.target.primaries[0]
-	areSingle := c.source.found.IsSingle() && c.target.found.IsSingle()
-	return areSingle && cmp.Or(src.noFailover, src.noConfig, dst.noReplicaOf, dst.noConfig, dst.noPsync) == nil
+func (c *checker) method() {
+	c.Method, c.WayBack = c.chooseMethod(), c.promisesWayBack()
+	if err := c.source.primaries[0].noPsync; err != nil {
+		c.warn("Replication is not possible (%v).", err)
+	}
+	if c.Method == byScan {
+		c.warn("A copy by SCAN is consistent only once writes have stopped, " +
+			"and they must stop for a whole pass over the data.")
+	}
 }
 
 // roles requires primaries whose role nothing else is about to change. The target may already follow the source.
@@ -212,8 +209,11 @@ func (c *checker) primary(s *side, p *server, advice string) {
 
 // settled refuses a server that unknown Sentinels control, or that is in a failover or an unfinished cutover.
 func (c *checker) settled(s *side, p *server) {
-	if p.hasSentinels() && s.Sentinel == "" {
-		c.refuse("Sentinel watches the %s. Use the address of a Sentinel, and pass --%[1]s-sentinel NAME.", s.role)
+	const useSentinel = "Use the address of a Sentinel, and pass --%[1]s-sentinel NAME."
+	if p.sentinels.At(1).Int() > 0 && s.Sentinel == "" {
+		c.refuse("Sentinel watches the %s. "+useSentinel, s.role)
+	} else if p.sentinels.Err != nil && s.found.IsSingle() && len(settings.Replicas(p.info)) > 0 {
+		c.gaps["sentinels"] = fmt.Sprintf("Sentinel may watch the %s (%v). "+useSentinel, s.role, p.sentinels.Err)
 	}
 	if failingOver(p.info) {
 		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", s.role)
@@ -224,14 +224,22 @@ func (c *checker) settled(s *side, p *server) {
 	}
 }
 
-// selection says what a selection leaves out.
+// selection looks at what the selected keys leave behind, and at what they do to an earlier move of whole servers.
 func (c *checker) selection() {
-	switch s := c.options.Selection; {
-	case s.IsAll():
-	case c.Source.Keys == 0:
+	s := c.options.Selection
+	if s.IsAll() {
+		return
+	}
+	if c.Source.Keys == 0 {
 		c.refuse("The source has no keys %v.", s)
-	case c.Source.Libraries+c.Source.Search > 0:
-		c.warn("Only the keys %v are copied, and no function libraries or search definitions.", s)
+	}
+	if c.Source.Libraries+c.Source.Search > 0 {
+		c.gaps["definitions"] = fmt.Sprintf("Only the keys %v are copied. Create the function libraries and search "+
+			"indexes that they need on the target yourself.", s)
+	}
+	if c.target.any(isRetired) {
+		c.gaps["way-back"] = "The target keeps its data for a rollback, and would take writes to all of it again. " +
+			"Choose another target."
 	}
 }
 
@@ -294,12 +302,26 @@ func isLoopback(s Side) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-// clocks warns about clocks that are apart.
-func (c *checker) clocks(from, to *server) {
+// clocks adds a gap for clocks that are apart. The target's time is read between two of the source's, so that a slow
+// answer does not count.
+func (c *checker) clocks(ctx context.Context) error {
 	const maxSkewMillis = 1000
-	offset := from.Now() - to.Now()
-	if skew := max(offset, -offset); skew > maxSkewMillis {
-		c.warn("The clocks of %s and %s are %d ms apart, so keys will expire that much earlier or later.",
-			from.Addr, to.Addr, skew)
+	for _, p := range c.pairs() {
+		var millis [3]int64
+		for i, conn := range []*remote.Conn{p.Source, p.Target, p.Source} {
+			now, err := conn.Do(ctx, "TIME")
+			if remote.Refused(err) {
+				c.gaps["clocks"] = fmt.Sprintf("Cannot compare the clocks (%v). Keys expire by them.", err)
+				return nil
+			} else if err != nil {
+				return err
+			}
+			millis[i] = now.At(0).Int()*1000 + now.At(1).Int()/1000
+		}
+		if skew := max(millis[0]-millis[1], millis[1]-millis[2]); skew > maxSkewMillis {
+			c.gaps["clocks"] = fmt.Sprintf("The clocks of %s and %s are %d ms apart, so keys will expire that much "+
+				"earlier or later. Synchronize them.", p.from.Addr, p.to.Addr, skew)
+		}
 	}
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/cmdline"
 	"sigrun/internal/tools/shared/definitions"
+	"sigrun/internal/tools/shared/settings"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -36,6 +37,7 @@ var moveHelp = cmdline.Help{
 	Use:   "migrate SOURCE TARGET [OPTION]...",
 	Short: "move data between running servers",
 	Long: `Moves the data while applications run: it checks both sides, copies, compares, and asks before it cuts over.
+If the target would protect the data less than the source, or lack room, that is a PROBLEM, and ends the run.
 To roll back, run the same command with the sides swapped. With --check and one FILE, it checks a config file.`,
 	Examples: `sigrun migrate --check redis://old:6379 redis://new:6379
 sigrun migrate redis://old:6379 redis://new:6379 --copy-users --copy-settings
@@ -85,6 +87,8 @@ func (c *commandLine) command(
 	})
 	set := cmd.Flags()
 	set.StringArrayVar(&c.Selection.Match, "match", nil, "only the keys that match this `PATTERN`; may be repeated")
+	set.StringArrayVar(&c.Selection.Exclude, "exclude", nil,
+		"leave out the keys that match this `PATTERN`; may be repeated")
 	set.DurationVar(&c.Timeout, "timeout", 30*time.Second,
 		"a server may be silent or make no progress for this `DURATION`; a failover may take 4 times as long")
 	define(cmd)
@@ -142,7 +146,9 @@ func (c *commandLine) withStatus(err error) error {
 // gapNames are the fixed names for --accept, which shells offer.
 var gapNames = []string{
 	"commands", "evictions", "failed-commands", "fewer-keys", "open-buckets", "skipped-modules", "stream-producers",
-	memoryGap, verify.FunctionsGap, definitions.Details,
+	"clocks", "definitions", "modules", "sentinels", "way-back", memoryGap, roomGap, sentinelClientsGap, unsavedGap,
+	verify.FunctionsGap, definitions.Details, string(settings.Access), string(settings.Persistence),
+	string(settings.Replication), string(settings.Eviction), string(settings.Unknown),
 }
 
 // defineComparing adds the options that a move shares with verify.
@@ -164,9 +170,10 @@ func (c *commandLine) defineComparing(cmd *cobra.Command) {
 func (c *commandLine) defineMove(cmd *cobra.Command) {
 	c.defineComparing(cmd)
 	set := cmdline.Section(cmd, "Moving")
-	set.BoolVar(&c.CheckOnly, "check", false, "check compatibility and copy no data")
-	set.BoolVar(&c.CopyUsers, "copy-users", false, "give the target the source's users")
-	set.BoolVar(&c.CopySettings, "copy-settings", false, "give the target the settings that applications notice")
+	set.BoolVar(&c.CheckOnly, "check", false, "only report what a move would do and lose; change nothing")
+	set.BoolVar(&c.CopyUsers, "copy-users", false, "give the target the source's users and passwords")
+	set.BoolVar(&c.CopySettings, "copy-settings", false,
+		"give the target the source's persistence and eviction, and the settings that applications notice")
 	set.BoolVar(&c.noCutOver, "no-cut-over", false, "copy and compare, but keep the source as the primary")
 	set.BoolVar(&c.yes, "yes", false, "cut over without asking")
 	set.BoolVar(&c.Replace, "replace", false, "overwrite a target that has data")

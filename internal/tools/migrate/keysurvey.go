@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/settings"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -66,13 +67,14 @@ func (s *keySurvey) add(db int, key, kind string) {
 
 // surveyKeys looks at the keys of each primary of the source, and adds gaps for the types that the target cannot hold.
 func (c *checker) surveyKeys(ctx context.Context) error {
-	checksStreams, err := dropsProducers(ctx, c.pairs()[0].Pair)
-	if err != nil {
-		return err
-	}
+	const keepsProducers = "xidmprecord"
+	src, srcErr := settings.Describe(ctx, c.source.primaries[0].Conn, keepsProducers)
+	dst, _ := settings.Describe(ctx, c.target.primaries[0].Conn, keepsProducers) // on an error, assume the worst
+	checksStreams := (srcErr != nil || src.Has(keepsProducers)) && !dst.Has(keepsProducers)
+
 	// A sample may miss an unknown type, but then the copy fails. Lost producers would go unnoticed.
 	sample := 0
-	if c.options.Sample > 0 && !checksStreams && len(c.options.Selection.Match) == 0 {
+	if c.options.Sample > 0 && !checksStreams && !hasPatterns(c.options.Selection) {
 		sample = max(c.options.Sample, typeSample)
 	}
 
@@ -82,7 +84,7 @@ func (c *checker) surveyKeys(ctx context.Context) error {
 		})
 	}
 	var seen atomic.Int64
-	err = c.showKeys(Checking, &seen, c.source.sum(c.options.Selection.MaxKeys), func() error {
+	err := c.showKeys(Checking, &seen, c.source.sum(c.options.Selection.MaxKeys), func() error {
 		return inParallel(c.surveys, func(s *keySurvey) error {
 			defer s.Close()
 			return c.options.Selection.Scan(ctx, s.Conn, s.slots, sample, func(db int, keys []string) error {
@@ -108,15 +110,4 @@ func (c *checker) addSurvey(s *keySurvey) {
 	if s.hasProducers {
 		c.gaps.AddDetails("stream")
 	}
-}
-
-// dropsProducers reports whether only the source has idempotent streams.
-func dropsProducers(ctx context.Context, p verify.Pair) (bool, error) {
-	const name = "xidmprecord"
-	src, err := describeCommands(ctx, p.Source, []string{name})
-	if err != nil {
-		return false, err
-	}
-	dst, err := describeCommands(ctx, p.Target, []string{name})
-	return !src.lacks(name) && !dst.has(name), err
 }

@@ -41,7 +41,7 @@ type Options struct {
 	NoWayBack      bool // the source neither follows the target, nor has to be able to hold its data
 	WritersStopped bool // the user vouches that nobody writes to the source at the cutover
 
-	CopyUsers, CopySettings bool // give the target those of the source once the checks pass, even with CheckOnly
+	CopyUsers, CopySettings bool // give the target those of the source once the checks pass
 	// ScriptWatch is how long to watch the source's clients, to find the cached scripts that they use.
 	ScriptWatch time.Duration
 

@@ -2,127 +2,260 @@ package migrate
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/scripts"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/settings"
 	"sigrun/internal/tools/shared/verify"
 )
 
-// This file compares and copies what applications rely on beside the data: users, settings and cached scripts.
+// This file compares and copies what applications rely on beside the data: users and settings.
+
+// unsavedGap is the name of the gap for a protection that a restart of the target would take away again.
+const unsavedGap = "unsaved"
 
 // copyOptions has the option that copies each kind of difference.
 var copyOptions = map[settings.Kind]string{settings.User: "--copy-users", settings.Setting: "--copy-settings"}
 
-func (o *Options) copies(kind settings.Kind) bool {
-	return kind == settings.User && o.CopyUsers || kind == settings.Setting && o.CopySettings
+func (o *Options) copies(d settings.Difference) bool {
+	return d.Copyable() && (d.Kind == settings.User && o.CopyUsers || d.Kind == settings.Setting && o.CopySettings)
 }
 
-// differences compares the users and settings of two servers.
-func (j *job) differences(ctx context.Context, source, target client.Endpoint) ([]settings.Difference, error) {
-	var servers [2]*settings.Server
-	for i, endpoint := range []client.Endpoint{source, target} {
-		conn := j.source.To(endpoint)
-		server, err := settings.Read(ctx, conn)
-		conn.Close()
-		if err != nil {
-			return nil, err
-		}
-		servers[i] = server
+// setUp is how one server of the target differs from the source.
+type setUp struct {
+	*remote.Conn
+	differences, toCopy []settings.Difference
+}
+
+type setUps []setUp
+
+func (all setUps) close() {
+	for _, s := range all {
+		s.Close()
 	}
-	options := settings.Options{Resharded: len(j.source.primaries) != len(j.target.primaries)}
-	return settings.Compare(servers[0], servers[1], options), nil
 }
 
-// setUp warns about the differences in users and settings, and offers to copy them.
-func (c *checker) setUp(ctx context.Context) error {
-	var offers []string
-	for _, p := range c.pairs() {
-		differences, err := c.differences(ctx, p.from.Endpoint, p.to.Endpoint)
-		if err != nil {
-			return err
-		}
-		for _, d := range differences {
-			c.warn("%s", d.Text)
-			if d.Copyable() && !c.options.copies(d.Kind) {
-				offers = appendOnce(offers, copyOptions[d.Kind])
+// copy reports whether one of the differences that the options copy meets a condition.
+func (all setUps) copy(condition func(settings.Difference) bool) bool {
+	return slices.ContainsFunc(all, func(s setUp) bool { return slices.ContainsFunc(s.toCopy, condition) })
+}
+
+// targetServers returns the primaries of the target, and then all other servers that get its data and have their own
+// users and settings.
+func (j *job) targetServers() []client.Endpoint {
+	all := j.target.endpoints()
+	if found := j.target.found; j.target.Sentinel == "" && !found.IsCluster() { // which would know their replicas
+		for _, addr := range settings.Replicas(found.Primaries[0].Info) {
+			if !slices.Contains(found.Primaries[0].Members(), addr) {
+				all = append(all, j.target.At(addr))
 			}
 		}
 	}
-	if len(offers) > 0 {
-		c.warn("To give the target the source's values where that is safe, pass %s.", strings.Join(offers, " and "))
+	return all
+}
+
+// compareSetUps compares each server of the target with the source's first primary, which is what gets copied. The
+// caller must close the connections. They stay logged in, whatever happens to the users.
+func (j *job) compareSetUps(ctx context.Context, gaps verify.Gaps) (all setUps, err error) {
+	sources := make([]*settings.Server, len(j.source.primaries))
+	for i, p := range j.source.primaries {
+		if sources[i], err = settings.Read(ctx, p.Conn); err != nil {
+			return nil, err
+		}
 	}
+	first := j.target.primaries[0]
+	options := settings.Options{
+		Resharded: len(sources) != len(j.target.primaries), Shared: !j.options.Selection.IsAll(),
+		SourceFollows: j.chooseMethod() == byReplication, MayLogInAnew: true,
+	}
+	for i, endpoint := range j.targetServers() {
+		s, isPrimary := setUp{Conn: j.target.To(endpoint)}, i < len(j.target.primaries)
+		target, err := settings.Read(ctx, s.Conn)
+		if err != nil {
+			s.Close()
+			if isPrimary {
+				return all, err
+			}
+			addTo(gaps, string(settings.Replication), fmt.Sprintf("Cannot check a replica of the target (%v).", err))
+			continue
+		}
+		options.InMigration = isPrimary && (first.info.IsReplica() || first.setting(importMode) == "yes")
+		s.differences = settings.Compare(sources[0], target, options)
+		followsFirst := i > 0 && isPrimary && first.info.InGroup() // groups that are shards share all changes
+		s.toCopy = slices.DeleteFunc(slices.Clone(s.differences), func(d settings.Difference) bool {
+			return followsFirst || !j.options.copies(d)
+		})
+		if i == 0 {
+			for _, source := range sources[1:] {
+				s.differences = append(s.differences, settings.Compare(source, target, options)...)
+			}
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// addTo adds a sentence to a gap, unless it is there.
+func addTo(gaps verify.Gaps, name, sentence string) {
+	if !strings.Contains(gaps[name], sentence) {
+		gaps[name] = strings.TrimSpace(gaps[name] + " " + sentence)
+	}
+}
+
+// judge adds a gap for each risk, and returns the other differences as warnings. With beforeCopy, it passes over those
+// that the options are going to copy.
+func (j *job) judge(all setUps, gaps verify.Gaps, beforeCopy bool) (warnings []string) {
+	var seen, offers []string
+	fixes := map[settings.Risk][]string{}
+	for i, s := range all {
+		for _, d := range s.differences {
+			if slices.Contains(seen, d.Text) || beforeCopy && j.options.copies(d) {
+				continue
+			}
+			seen = append(seen, d.Text)
+			if i > 0 {
+				d.Text = "On " + s.Addr + ": " + d.Text
+			}
+			fix := "change that on the target"
+			if d.Copyable() && !j.options.copies(d) {
+				fix = "pass " + copyOptions[d.Kind]
+				offers = appendOnce(offers, copyOptions[d.Kind])
+			} else if d.Risk == settings.Unknown {
+				fix = "compare the passwords, the persistence and maxmemory-policy yourself"
+			}
+			if d.Risk == "" {
+				warnings = append(warnings, d.Text)
+				continue
+			}
+			addTo(gaps, string(d.Risk), d.Text)
+			fixes[d.Risk] = appendOnce(fixes[d.Risk], fix)
+		}
+	}
+	for risk, list := range fixes {
+		addTo(gaps, string(risk), "To protect the data as well as the source does, "+strings.Join(list, ", and ")+".")
+	}
+	if len(offers) > 0 && len(warnings) > 0 {
+		warnings = append(warnings,
+			"To give the target the source's values where that is safe, pass "+strings.Join(offers, " and ")+".")
+	}
+	return warnings
+}
+
+// unsaved returns a warning if a server would lose its copies at a restart. If those protect the data, that is a gap.
+func (s setUp) unsaved(cause error, gaps verify.Gaps) (warnings []string) {
+	if cause == nil {
+		return nil
+	}
+	text := fmt.Sprintf("A restart of the target would undo the copy of %s (%v). "+
+		"Put that into its configuration yourself, or give it a file that it can write.", namesOf(s.toCopy), cause)
+	if !slices.ContainsFunc(s.toCopy, func(d settings.Difference) bool { return d.Risk != "" }) {
+		return []string{text}
+	}
+	addTo(gaps, unsavedGap, text)
 	return nil
 }
 
-// copySetUp gives all servers of the target the users and settings of the source's first primary, as far as the user
-// has asked for that. It must come before the run changes any setting, because it rewrites the target's config files.
+func namesOf(differences []settings.Difference) string {
+	var names []string
+	for _, d := range differences {
+		names = append(names, d.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+func needsNewLogin(d settings.Difference) bool { return d.NewLogin }
+
+// setUp judges the users and settings that the target will have once the options have copied theirs.
+func (c *checker) setUp(ctx context.Context) (err error) {
+	c.setUps, err = c.compareSetUps(ctx, c.gaps)
+	c.setUps.close()
+	if err != nil {
+		return err
+	}
+	c.Warnings = append(c.Warnings, c.judge(c.setUps, c.gaps, true)...)
+	for _, s := range c.setUps {
+		for _, warning := range s.unsaved(settings.Save(ctx, nil, s.toCopy), c.gaps) {
+			c.warn("%s", warning)
+		}
+		if c.options.CheckOnly && len(s.toCopy) > 0 {
+			c.warn("Without --check, this would be copied: %s.", namesOf(s.toCopy))
+		}
+	}
+	return c.checkSentinelClients(ctx, c.gaps, c.setUps.copy(needsNewLogin))
+}
+
+// copySetUp gives all servers of the target the source's users and settings, as far as the user has asked for that. It
+// must come before the run changes any setting, because it rewrites the target's config files.
 func (j *job) copySetUp(ctx context.Context) error {
-	if !j.options.CopyUsers && !j.options.CopySettings {
+	if j.options.CheckOnly || !j.options.CopyUsers && !j.options.CopySettings {
 		return nil
 	}
+	gaps := verify.Gaps{}
+	all, err := j.compareSetUps(ctx, gaps)
+	defer all.close()
+	for _, s := range all { // a later run could not tell an unsaved copy from the target's own settings
+		s.unsaved(settings.Save(ctx, s.Conn, s.toCopy), gaps)
+	}
+	if err := errors.Join(err, j.reportGaps(Copying, gaps)); err != nil {
+		return err
+	}
+
+	uninterrupted := context.WithoutCancel(ctx) // half a copy could lock out replicas and Sentinels
 	var lines []string
-	for _, endpoint := range j.target.endpoints() {
-		differences, err := j.differences(ctx, j.source.primaries[0].Endpoint, endpoint)
+	for _, s := range all {
+		result, err := settings.Copy(uninterrupted, s.Conn, s.toCopy)
 		if err != nil {
 			return err
 		}
-		isUnwanted := func(d settings.Difference) bool { return !j.options.copies(d.Kind) }
-		conn := j.target.To(endpoint)
-		result, err := settings.Copy(ctx, conn, slices.DeleteFunc(differences, isUnwanted))
-		conn.Close()
-		if err != nil {
-			return err
-		}
-		for _, d := range result.Copied {
-			lines = appendOnce(lines, "Copied "+d.Name+".")
+		if len(result.Copied) > 0 {
+			lines = appendOnce(lines, "Copied "+namesOf(result.Copied)+".")
 		}
 		for _, d := range result.Refused {
 			lines = appendOnce(lines, "warning: Not copied: "+d.Text)
 		}
-		for _, note := range result.Notes {
-			lines = appendOnce(lines, "warning: "+note)
+		for _, warning := range s.unsaved(result.Unsaved, gaps) {
+			lines = appendOnce(lines, "warning: "+warning)
 		}
 	}
-	if len(lines) > 0 {
-		j.say(Copying, "%s", strings.Join(lines, "\n"))
+	for _, line := range lines {
+		j.say(Copying, "%s", line)
 	}
-	return j.target.collectFacts(ctx)
-}
-
-// copyScripts loads the source's cached scripts into the target. A failure is only a warning, because the cache is
-// empty after any restart too.
-func (j *job) copyScripts(ctx context.Context) {
-	sources := j.source.endpoints()[:len(j.source.primaries)]
-	cache, err := scripts.Collect(ctx, sources, j.options.ScriptWatch)
-	var copied int
-	if err == nil {
-		copied, err = scripts.Load(ctx, j.target.endpoints(), cache)
-	}
-	switch {
-	case err != nil:
-		j.say(CuttingOver, "warning: Cannot copy the cached scripts: %v", err)
-	case cache.Unknown > 0:
-		j.say(CuttingOver, "Copied %d cached scripts. The source does not reveal the other %d, which no client has "+
-			"run just now. Clients have to load those again when they get NOSCRIPT.", copied, cache.Unknown)
-	case copied > 0:
-		j.say(CuttingOver, "Copied all %d cached scripts.", copied)
-	}
-}
-
-// prepareCutOver reports the gaps that clients have caused since the checks, and copies their scripts.
-func (j *job) prepareCutOver(ctx context.Context) error {
-	gaps := verify.Gaps{}
-	for _, p := range j.pairs() {
-		if _, err := missingCommands(ctx, p.Pair, gaps); err != nil {
+	if all.copy(needsNewLogin) {
+		if err := j.logInAnew(uninterrupted); err != nil {
 			return err
 		}
 	}
-	if err := j.reportGaps(CuttingOver, gaps); err != nil {
+	if err := j.target.collectFacts(ctx); err != nil {
 		return err
 	}
-	j.copyScripts(ctx)
-	return nil
+	return j.recheckSetUp(ctx, Copying, gaps)
+}
+
+// logInAnew gives the source's login to the run and to the Sentinels, once the target wants a password.
+func (j *job) logInAnew(ctx context.Context) error {
+	from, to := j.source.Endpoint, &j.target.Endpoint
+	to.User, to.Password, to.PasswordFile = from.User, from.Password, from.PasswordFile
+	j.options.Target, j.target.found = j.target.Side, nil
+	j.say(Copying, "The target now takes the source's login, which its replicas and Sentinels keep using. "+
+		"Give it that login in later commands too.")
+	return errors.Join(j.target.tellSentinels(ctx), j.target.find(ctx))
+}
+
+// recheckSetUp reports gaps, together with those in the users and settings that the target has now.
+func (j *job) recheckSetUp(ctx context.Context, step Step, gaps verify.Gaps) error {
+
+	all, err := j.compareSetUps(ctx, gaps)
+	all.close()
+	if err != nil {
+		return err
+	}
+	j.judge(all, gaps, false)
+	if err := j.checkSentinelClients(ctx, gaps, false); err != nil {
+		return err
+	}
+	return j.reportGaps(step, gaps)
 }

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,20 +28,21 @@ type serverFacts struct {
 
 // collectFacts asks a server all that the checks need to know. It changes nothing.
 func collectFacts(ctx context.Context, c *remote.Conn) (*serverFacts, error) {
-	info, err := c.Info(ctx, "all")
+	info, err := c.Info(ctx, "everything")
 	if err != nil {
 		return nil, err
 	}
-	sigrunSection, err := c.Info(ctx, "sigrun")
-	if err != nil && !remote.Refused(err) {
+	replies, err := c.Pipeline(ctx,
+		remote.Command{"FUNCTION", "LIST"},
+		remote.Command{"PUBSUB", "NUMSUB", "__sentinel__:hello"},
+		remote.Command{"CONFIG", "GET", "*"},
+		remote.Command{"CONFIG", "GET", "rdb-skip-modules", "value-compression", "quorum-name"}, // shown only by name
+	)
+	if err != nil {
 		return nil, err
 	}
-	maps.Copy(info, sigrunSection)
-
-	s := &serverFacts{info: info}
-	if err := s.askQuestions(ctx, c); err != nil {
-		return nil, err
-	}
+	s := &serverFacts{info: info, libraries: replies[0], sentinels: replies[1], settings: replies[2]}
+	s.settings.Elems = append(s.settings.Elems, replies[3].Elems...)
 	if s.modules, err = listModules(ctx, c); err != nil {
 		return nil, err
 	}
@@ -51,32 +51,7 @@ func collectFacts(ctx context.Context, c *remote.Conn) (*serverFacts, error) {
 		return nil, err
 	}
 	s.hasSearch = !c.Lacks(definitions.ListCommand)
-	if err := s.probeCommands(ctx, c); err != nil {
-		return nil, err
-	}
-	return s, nil
-}
-
-// askQuestions fills in the replies.
-func (s *serverFacts) askQuestions(ctx context.Context, c *remote.Conn) error {
-	var named client.Reply // Sigrun shows its own settings only when it is asked for them by name
-	for _, question := range []struct {
-		command string
-		reply   *client.Reply
-	}{
-		{"CONFIG GET *", &s.settings},
-		{"FUNCTION LIST", &s.libraries},
-		{"PUBSUB NUMSUB __sentinel__:hello", &s.sentinels},
-		{"CONFIG GET rdb-skip-modules value-compression", &named},
-	} {
-		replies, err := c.Pipeline(ctx, strings.Fields(question.command))
-		if err != nil {
-			return err
-		}
-		*question.reply = replies[0]
-	}
-	s.settings.Elems = append(s.settings.Elems, named.Elems...)
-	return nil
+	return s, s.probeCommands(ctx, c)
 }
 
 // probeCommands finds out which commands the server forbids, without running them. Each probe has a bad argument. A
@@ -107,9 +82,7 @@ func (s *serverFacts) probeCommands(ctx context.Context, c *remote.Conn) error {
 
 func (s *serverFacts) setting(name string) string { return s.settings.Field(name).Text }
 
-func (s *serverFacts) isSigrun() bool { return s.info["sigrun_version"] != "" }
-
-func (s *serverFacts) hasSentinels() bool { return s.sentinels.At(1).Int() > 0 }
+func (s *serverFacts) isSigrun() bool { return s.info.IsSigrun() }
 
 // canFence reports whether we can stop all writes. Before Redis 7.0 that is not assured.
 func (s *serverFacts) canFence() bool { return s.noConfig == nil && !s.beforeRedis7() }
@@ -121,10 +94,14 @@ func (s *serverFacts) beforeRedis7() bool {
 }
 
 // listModules returns the sorted names of the modules. It also asks INFO, because MODULE LIST is often forbidden.
+// If neither answers, the only name is "".
 func listModules(ctx context.Context, c *remote.Conn) (names []string, err error) {
 	replies, err := c.Pipeline(ctx, remote.Command{"MODULE", "LIST"}, remote.Command{"INFO", "modules"})
 	if err != nil {
 		return nil, err
+	}
+	if replies[0].Err != nil && !strings.Contains(replies[1].Text, "# Modules") {
+		return []string{""}, nil
 	}
 	for _, module := range replies[0].Elems {
 		names = append(names, module.Field("name").Text)

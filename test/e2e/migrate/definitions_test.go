@@ -127,7 +127,7 @@ func TestSearchWithoutSnapshot(t *testing.T) {
 	m.CheckOnly = true
 	m.fails(t, `--accept "search-details"`)
 
-	m.CheckOnly, m.Accept = false, []string{"search-details"}
+	m.CheckOnly, m.Accept = false, append(m.Accept, "search-details")
 	m.succeeds(t)
 	contains(t, do(t, to, "FT.SEARCH people wagen").String(), "p:1")
 	contains(t, do(t, to, "FT.INFO people").String(), "german", "@age>1", "INDEXMISSING", "und", "weight")
@@ -141,7 +141,7 @@ func TestTargetWithoutSearch(t *testing.T) {
 	m := between(t, from, to)
 	m.Scan = true
 	m.fails(t, `--accept "index:i"`)
-	m.Accept = []string{"index:i", "command:FT.CREATE"}
+	m.Accept = append(m.Accept, "index:i", "command:FT.CREATE")
 	m.succeeds(t)
 	contains(t, to.Try("GET", "k").Text, "v")
 }

@@ -71,9 +71,11 @@ func TestUsersAndSettingsAreOfferedAndCopied(t *testing.T) {
 	t.Parallel()
 	from, to := peer(t, "timeout 7000"), harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun)
 	do(t, from, "ACL SETUSER app on >s3cret ~app:* +get")
-	urls := []string{"--check", from.Addr, to.Nodes[0].Addr}
-	contains(t, runMigrate(t, 0, "", urls...), `timeout is "7000"`, "pass --copy-users and --copy-settings")
-	contains(t, runMigrate(t, 0, "", append(urls, "--copy-users", "--copy-settings")...), `Copied user "app"`)
+	target := to.Nodes[0].Addr
+	contains(t, moveNow(t, 0, from.Addr, target, "--check"),
+		`timeout is "7000"`, "pass --copy-users and --copy-settings")
+	contains(t, moveNow(t, 0, from.Addr, target, "--no-cut-over --copy-users --copy-settings"),
+		`Copied user "app"`, "warning: A restart of the target would undo")
 	for _, n := range to.Nodes {
 		n.Expect("+OK", "ACL", "DRYRUN", "app", "GET", "app:1")
 		contains(t, n.Run("CONFIG GET timeout").String(), "7000")

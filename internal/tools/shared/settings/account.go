@@ -1,12 +1,12 @@
 package settings
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
 
+	"sigrun/internal/acl"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/shared/remote"
 )
@@ -25,14 +25,26 @@ type selector struct {
 	commands []string // the rules for commands, in the order in which they apply
 }
 
-// readUsers fills in s.users and s.roles.
+// readUsers fills in the users and roles, and the commands, without which their rules have no meaning.
 func (s *Server) readUsers(ctx context.Context, conn *remote.Conn) error {
-	replies, err := conn.Pipeline(ctx, remote.Command{"ACL", "LIST"})
+	replies, err := conn.DoAll(ctx,
+		remote.Command{"ACL", "LIST"}, remote.Command{"COMMAND"}, remote.Command{"ACL", "CAT"})
 	if err != nil {
 		return err
 	}
-	s.usersErr = cmp.Or(replies[0].Err, s.parseAccounts(replies[0].Texts()), s.usersErr)
-	return nil
+	if err := s.commands.read(ctx, conn, replies[1].Elems, replies[2].Texts()); err != nil {
+		return err
+	}
+	clients, err := conn.Clients(ctx)
+	if err != nil && !remote.Refused(err) {
+		return err
+	}
+	for _, c := range clients {
+		if strings.HasPrefix(c["name"], "sentinel-") {
+			s.sentinels = union(s.sentinels, c["user"])
+		}
+	}
+	return s.parseAccounts(replies[0].Texts())
 }
 
 // errUnreadable does not quote the line, which has password hashes.
@@ -40,7 +52,7 @@ var errUnreadable = errors.New("ACL LIST has a line of an unknown form")
 
 // parseAccounts reads the lines of ACL LIST: "user" or "role", a name, and rules.
 func (s *Server) parseAccounts(lines []string) error {
-	s.users, s.roles = map[string]*account{}, map[string]*account{}
+	s.aclList, s.users, s.roles = lines, map[string]*account{}, map[string]*account{}
 	byKeyword := map[string]map[string]*account{"user": s.users, "role": s.roles}
 	for _, line := range lines {
 		words := strings.Split(line, " ") // names and patterns may contain Unicode's other spaces
@@ -138,9 +150,19 @@ func (s *Server) permissions(a *account) []selector {
 	return selectors
 }
 
-// unrestricted reports whether s allows everything.
-func (s selector) unrestricted() bool {
-	return slices.Equal(s.scope, []string{"&*", "~*"}) && slices.Equal(s.commands, []string{"+@all"})
+// unrestricted reports whether a user is enabled, and may do everything.
+func (s *Server) unrestricted(user *account) bool {
+	return user != nil && user.on && slices.ContainsFunc(s.permissions(user), func(s selector) bool {
+		return slices.Equal(s.scope, []string{"&*", "~*"}) && slices.Equal(s.commands, []string{"+@all"})
+	})
+}
+
+// isOpen reports whether a client gets in without logging in.
+func (s *Server) isOpen() bool {
+	if user := s.users[acl.DefaultName]; user != nil {
+		return user.on && user.noPass
+	}
+	return s.login.User == acl.DefaultName && s.login.Password == ""
 }
 
 // rulesFor returns the arguments of ACL SETUSER that give a blank account the selectors.

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,26 +18,51 @@ const (
 	User                // also roles
 )
 
+// Risk says in what way the target protects the data less than the source. It is a name for the user.
+type Risk string
+
+// The risks.
+const (
+	Access      Risk = "access"          // more clients get in, or they may do more
+	Persistence Risk = "persistence"     // a crash loses more
+	Replication Risk = "replicas"        // the loss of a machine loses more
+	Eviction    Risk = "eviction-policy" // a full server does something else
+	Unknown     Risk = "hidden-settings" // a server does not say
+)
+
+func (r Risk) when(condition bool) Risk {
+	if condition {
+		return r
+	}
+	return ""
+}
+
 // Difference is something that an application could notice after a move, or something that could not be compared.
 type Difference struct {
 	Kind Kind
 	Name string // such as `maxmemory` or `user "app"`
 	Text string // whole sentences for the user, with advice if the difference cannot be copied
+	Risk Risk   // "" if the data is as safe as on the source
+	// NewLogin says that after a copy, those who needed no password must log in as the tool does on the source.
+	NewLogin bool
 
-	commands []remote.Command // remove the difference when run on the target, in order; may hold password hashes
+	commands []remote.Command // remove the difference when run on the target, in order; may hold passwords
 	from     *comparison
 }
 
 // Copyable reports whether [Copy] will try to remove the difference. The target may still refuse.
 func (d Difference) Copyable() bool { return len(d.commands) > 0 }
 
-// String returns the text, so that printing a Difference reveals no password hash.
+// String returns the text, so that printing a Difference reveals no password.
 func (d Difference) String() string { return d.Text }
 
 // Options describe the deployments that the two servers belong to.
 type Options struct {
-	// Resharded says that source and target have different numbers of primaries.
-	Resharded bool
+	Resharded     bool // they have different numbers of primaries
+	Shared        bool // other applications use the target, so a copy only adds users that have a password
+	SourceFollows bool // the source will be a replica of the target, and brings its own replicas along
+	InMigration   bool // the target has temporary settings, such as a replicaof that would later replace its data
+	MayLogInAnew  bool // the caller can deal with Difference.NewLogin
 }
 
 // comparison collects the differences between two servers.
@@ -53,44 +77,59 @@ func Compare(source, target *Server, options Options) []Difference {
 	c := &comparison{Options: options, source: source, target: target}
 	c.users()
 	c.settings()
+	c.replicas()
 	c.versions()
-	c.productName()
 	c.transport()
-	c.disabledCommands()
 	return c.found
 }
 
-// add records a difference, and the commands that remove it if there are any.
-func (c *comparison) add(kind Kind, name, text string, commands ...remote.Command) {
-	c.found = append(c.found, Difference{Kind: kind, Name: name, Text: text, commands: commands, from: c})
+func (c *comparison) add(d Difference) {
+	d.from = c
+	c.found = append(c.found, d)
+}
+
+// replicas reports a primary with fewer copies of its data. A group loses less than any number of replicas.
+func (c *comparison) replicas() {
+	source, target := c.source.info, c.target.info
+	had, has := len(Replicas(source)), len(Replicas(target))
+	switch {
+	case c.SourceFollows, target.IsReplica(), had == 0, target.InGroup() && has > 0:
+	case has < had:
+		c.setting("replicas", Replication, fmt.Sprintf("The source has %d replicas, and the target %d.", had, has))
+	case source.InGroup():
+		c.setting("replicas", Replication, "Unlike the source's, a failover of the target can lose writes.")
+	}
 }
 
 // newestRedis is the highest redis-version that is true of Sigrun.
 const newestRedis = "8.8.0"
 
-// versions reports a target that claims an older release. Clients look at the version before they use a new command.
+// versions reports a target that claims an older release, or another product. Clients look before they use a command.
 func (c *comparison) versions() {
-	const format = "The source reports %s %s, and the target only %s. Clients may avoid newer commands."
-	source, target := c.source.info["valkey_version"], c.target.info["valkey_version"]
-	if target != "" && release(target) < release(source) {
-		c.add(Setting, "valkey_version", fmt.Sprintf(format, "valkey_version", source, target))
+	for _, field := range []string{"valkey_version", "redis_version"} {
+		source, target := c.source.info[field], c.target.info[field]
+		if target == "" || release(target) >= release(source) {
+			continue
+		}
+		text := fmt.Sprintf("The source reports %s %s, and the target only %s. Clients may avoid newer commands.",
+			field, source, target)
+		wanted := source
+		if release(wanted) > release(newestRedis) {
+			wanted = newestRedis
+		}
+		if field == "redis_version" && c.target.info.IsSigrun() && release(target) < release(wanted) {
+			text += " Set redis-version " + wanted + " on the target."
+			c.setting("redis-version", "", text, configSet("redis-version", wanted))
+		} else {
+			c.setting(field, "", text)
+		}
 	}
 
-	source, target = c.source.info["redis_version"], c.target.info["redis_version"]
-	if release(target) >= release(source) {
-		return
+	const name = "extended-redis-compatibility"
+	if c.source.info["redis_mode"] != "" && c.target.info["redis_mode"] == "" { // only a "Redis" has the field
+		c.setting(name, "", "The source calls itself Redis in HELLO and INFO, and the target Valkey. "+
+			"If clients insist on Redis, set "+name+" yes on the target.", configSet(name, "yes"))
 	}
-	text := fmt.Sprintf(format, "redis_version", source, target)
-	wanted := source
-	if release(wanted) > release(newestRedis) {
-		wanted = newestRedis
-	}
-	if !c.target.isSigrun() || release(target) >= release(wanted) {
-		c.add(Setting, "redis_version", text)
-		return
-	}
-	text += " Set redis-version " + wanted + " on the target."
-	c.add(Setting, "redis-version", text, configSet("redis-version", wanted))
 }
 
 // release returns the major and minor version as one number, or 0 if text is no version.
@@ -99,45 +138,27 @@ func release(text string) int {
 	return number >> 8
 }
 
-// productName reports a target that no longer calls itself Redis. INFO has redis_mode only on servers that do.
-func (c *comparison) productName() {
-	const name = "extended-redis-compatibility"
-	if c.source.info["redis_mode"] != "" && c.target.info["redis_mode"] == "" {
-		c.add(Setting, name, "The source calls itself Redis in HELLO and INFO, and the target Valkey. "+
-			"If clients insist on Redis, set "+name+" yes on the target.", configSet(name, "yes"))
-	}
-}
-
-// transport reports a way to connect that only the source offers.
+// transport reports a way to connect that only one side offers.
 func (c *comparison) transport() {
 	switch {
-	case c.target.settingsErr != nil: // the target may have a port that the tool does not use
 	case c.source.acceptsTLS() && !c.target.acceptsTLS():
-		c.add(Setting, "tls-port", "The source accepts connections with TLS, and the target does not.")
-	case c.source.acceptsPlain() && !c.target.acceptsPlain():
-		c.add(Setting, "port", "The source accepts connections without TLS, and the target does not.")
+		c.setting("tls-port", Access, "The source accepts connections with TLS, and the target does not.")
+	case !c.source.acceptsPlain() && c.target.acceptsPlain():
+		c.setting("port", Access, "Only the target accepts connections without TLS, which port 0 turns off.")
+	case c.source.acceptsPlain() && !c.target.acceptsPlain() && c.target.settingsErr == nil:
+		c.setting("port", "", "The source accepts connections without TLS, and the target does not.")
 	}
 }
 
-func (s *Server) acceptsTLS() bool   { return s.overTLS || s.settings["tls-port"].number() != 0 }
-func (s *Server) acceptsPlain() bool { return !s.overTLS || s.settings["port"].number() != 0 }
+func (s *Server) acceptsTLS() bool   { return s.login.TLS != nil || s.settings["tls-port"].number() != 0 }
+func (s *Server) acceptsPlain() bool { return s.login.TLS == nil || s.settings["port"].number() != 0 }
 
-// disabledCommands compares the effects of rename-command, which CONFIG GET does not show.
-func (c *comparison) disabledCommands() {
-	const name = "rename-command"
-	if err := cmp.Or(c.source.disabledErr, c.target.disabledErr); err != nil {
-		c.add(Setting, name, fmt.Sprintf("Renamed and disabled commands were not compared (%v).", err))
-		return
+// disabledCommands reports the commands that rename-command has taken from one side only. CONFIG GET does not show it.
+func (c *comparison) disabledCommands(side string, risk Risk, here, there Commands) {
+	onlyHere := slices.DeleteFunc(slices.Clone(here.disabled), func(command string) bool {
+		return !there.lists(command) || slices.Contains(there.disabled, command)
+	})
+	if list := strings.ToUpper(strings.Join(onlyHere, ", ")); list != "" {
+		c.setting("rename-command", risk, "Only the "+side+" has renamed or disabled "+list+" (rename-command).")
 	}
-	report := func(side string, here, there commandTable) {
-		onlyHere := slices.DeleteFunc(slices.Clone(here.disabled), func(command string) bool {
-			return !there.lists(command) || slices.Contains(there.disabled, command)
-		})
-		if len(onlyHere) > 0 {
-			list := strings.ToUpper(strings.Join(onlyHere, ", "))
-			c.add(Setting, name, fmt.Sprintf("Only the %s has renamed or disabled %s (%s).", side, list, name))
-		}
-	}
-	report("source", c.source.commands, c.target.commands)
-	report("target", c.target.commands, c.source.commands)
 }

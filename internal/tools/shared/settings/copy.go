@@ -2,6 +2,7 @@ package settings
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,57 +13,50 @@ import (
 type Result struct {
 	Copied  []Difference // those that a new comparison no longer finds
 	Refused []Difference // the others; each Text says why
-	Saved   bool         // the target keeps all that was copied when it restarts
-	Notes   []string     // sentences on what is left for the user to do
+	Unsaved error        // why the target loses what was copied when it restarts, or nil
 }
 
 // Copy removes differences from the target, checks that they are gone, and saves the changes in the target's files.
 // All differences must come from one call of [Compare]. Copying them again does no harm.
 //
 // An error means that the connection failed. Some of the differences may have been copied then.
-func Copy(ctx context.Context, target *remote.Conn, differences []Difference) (Result, error) {
-	var result Result
-	var accepted []Difference
-	for _, d := range differences {
-		switch err := d.apply(ctx, target); {
-		case remote.Refused(err):
-			result.refuse(d, fmt.Sprintf(" The copy failed (%v).", err))
-		case err != nil:
-			return result, err
-		case d.Copyable():
-			accepted = append(accepted, d)
-		default:
-			result.refuse(d, "")
-		}
-	}
-	if len(accepted) == 0 {
-		result.Saved = true
+func Copy(ctx context.Context, target *remote.Conn, differences []Difference) (result Result, err error) {
+	if len(differences) == 0 {
 		return result, nil
+	}
+	refusals := make([]error, len(differences))
+	for i, d := range differences {
+		refusals[i] = run(ctx, target, d.commands)
+		if refusals[i] != nil && !remote.Refused(refusals[i]) {
+			return result, refusals[i]
+		}
 	}
 
 	now, err := Read(ctx, target)
 	if err != nil {
 		return result, err
 	}
-	remaining := Compare(accepted[0].from.source, now, accepted[0].from.Options)
-	for _, d := range accepted {
-		if slices.ContainsFunc(remaining, func(other Difference) bool { return other.Name == d.Name }) {
-			result.refuse(d, " The target accepted the copy, but still shows a difference.")
-		} else {
+	remaining := Compare(differences[0].from.source, now, differences[0].from.Options)
+	for i, d := range differences {
+		switch {
+		case refusals[i] != nil:
+			d.Text += fmt.Sprintf(" The copy failed (%v).", refusals[i])
+		case !d.Copyable():
+		case slices.ContainsFunc(remaining, func(other Difference) bool { return other.Name == d.Name }):
+			d.Text += " The target accepted the copy, but still shows a difference."
+		default:
 			result.Copied = append(result.Copied, d)
+			continue
 		}
+		result.Refused = append(result.Refused, d)
 	}
-	if now.hasReplicas() && !now.inCluster() {
-		result.Notes = append(result.Notes, "Replicas do not get users and settings from their primary. "+
-			"Change those that no Sentinel has named.")
-	}
-	err = result.save(ctx, target, now, accepted)
-	return result, err
+	result.Unsaved = Save(ctx, target, result.Copied)
+	return result, nil
 }
 
-// apply runs the commands one by one, because each may rely on the one before.
-func (d Difference) apply(ctx context.Context, target *remote.Conn) error {
-	for _, command := range d.commands {
+// run runs commands one by one, because each may rely on the one before.
+func run(ctx context.Context, target *remote.Conn, commands []remote.Command) error {
+	for _, command := range commands {
 		if _, err := target.Do(ctx, command...); err != nil {
 			return err
 		}
@@ -70,50 +64,25 @@ func (d Difference) apply(ctx context.Context, target *remote.Conn) error {
 	return nil
 }
 
-func (r *Result) refuse(d Difference, reason string) {
-	d.Text += reason
-	r.Refused = append(r.Refused, d)
-}
-
-// save has the target write the files that the changes belong in. A group has them in its log already.
-func (r *Result) save(ctx context.Context, conn *remote.Conn, target *Server, changes []Difference) error {
-	r.Saved = true
-	if target.inGroup() {
-		return nil
-	}
-	inACLFile := func(d Difference) bool { return d.Kind == User && target.settings["aclfile"].value != "" }
-	if slices.ContainsFunc(changes, inACLFile) {
-		if err := r.saveWith(ctx, conn, "ACL", "SAVE"); err != nil {
-			return err
+// Save has the target write the files that copies of the differences belong in. Before [Copy], that shows whether it
+// can. With a nil target, Save only returns the obstacles that are known without trying.
+func Save(ctx context.Context, target *remote.Conn, differences []Difference) error {
+	var commands []remote.Command
+	for _, d := range differences {
+		command := remote.Command{"CONFIG", "REWRITE"}
+		switch s := d.from.target; {
+		case !d.Copyable() || s.info.InGroup(): // a group has the changes in its log
+			continue
+		case d.commands[0][0] == "ACL" && s.settings["aclfile"].value != "":
+			command = remote.Command{"ACL", "SAVE"}
+		case s.info["config_file"] == "":
+			return errors.New("it runs without a config file")
+		case d.from.InMigration:
+			return errors.New("its config file would keep the temporary settings of a migration")
+		}
+		if target != nil && !slices.ContainsFunc(commands, func(c remote.Command) bool { return c[0] == command[0] }) {
+			commands = append(commands, command)
 		}
 	}
-	switch {
-	case !slices.ContainsFunc(changes, func(d Difference) bool { return !inACLFile(d) }):
-		return nil
-	case target.inMigration():
-		r.unsaved("Run CONFIG REWRITE on it after the cutover")
-		return nil
-	}
-	return r.saveWith(ctx, conn, "CONFIG", "REWRITE")
-}
-
-// inMigration reports whether a server may have temporary settings, which must not get into its config file. With a
-// saved replicaof, a restart after the cutover would replace the target's data.
-func (s *Server) inMigration() bool {
-	return s.info.IsReplica() || s.fenced() || s.settings["import-mode"].value == "yes"
-}
-
-func (r *Result) saveWith(ctx context.Context, conn *remote.Conn, command ...string) error {
-	_, err := conn.Do(ctx, command...)
-	if remote.Refused(err) {
-		r.unsaved(fmt.Sprintf("Add them to its configuration (%v)", err))
-		return nil
-	}
-	r.Saved = r.Saved && err == nil
-	return err
-}
-
-func (r *Result) unsaved(advice string) {
-	r.Saved = false
-	r.Notes = append(r.Notes, "The target loses the changes when it restarts. "+advice+".")
+	return run(ctx, target, commands)
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/acl"
 	"sigrun/internal/config"
 )
 
@@ -39,213 +38,172 @@ var deploymentOnly = strings.Fields(strings.Join([]string{
 	`redis-version extended-redis-compatibility`,
 }, " "))
 
+// exceptions match deploymentOnly, and are compared all the same. rdb-version-check applies to RESTORE too.
+var exceptions = strings.Fields(`appendonly appendfsync rdb-version-check replica-serve-stale-data replica-read-only
+	tls-auth-clients tls-auth-clients-user tls-protocols cluster-enabled cluster-cross-slot cluster-require-full-coverage
+	cluster-allow-pubsubshard-when-down cluster-allow-reads-when-down cluster-preferred-endpoint-type`)
+
 // ignored reports whether a setting is left out of the comparison. requirepass is compared as a part of its user.
 func ignored(name string) bool {
 	matches := func(pattern string) bool {
 		matched, _ := path.Match(pattern, name) // the patterns are valid
 		return matched
 	}
-	return config.IsSecret(name) || rules[name] == nil && slices.ContainsFunc(deploymentOnly, matches)
+	return config.IsSecret(name) || !slices.Contains(exceptions, name) && slices.ContainsFunc(deploymentOnly, matches)
 }
 
 // pair is one setting on the source and on the target.
 type pair struct {
 	*comparison
+	name     string
 	from, to setting
 }
 
-// verdict is what a rule makes of a pair.
-type verdict struct {
-	noticeable bool
-	manual     bool   // copying could do harm
-	remark     string // a sentence for the user, or ""
-}
-
-// when limits a verdict to the cases in which cond holds.
-func (v verdict) when(cond bool) verdict {
-	v.noticeable = v.noticeable && cond
-	return v
-}
-
-// byHand forbids copying, and says why.
-func (v verdict) byHand(reason string) verdict {
-	v.manual, v.remark = true, reason
-	return v
-}
-
-// rules has the settings that need more than a test for equality, and the exceptions to deploymentOnly. A rule may
-// replace the values of its pair with those that are in effect. These are then shown and copied.
-var rules = map[string]func(*pair) verdict{
-	"appendonly":                 (*pair).appendOnly,
-	"appendfsync":                (*pair).appendFsync,
-	"no-appendfsync-on-rewrite":  (*pair).skipsSyncs,
-	"save":                       (*pair).savePoints,
-	"rdb-version-check":          (*pair).differs, // applies to RESTORE too
-	"databases":                  (*pair).databases,
-	"maxclients":                 (*pair).lower,
-	"maxmemory":                  (*pair).maxMemory,
-	"lua-memory-limit":           (*pair).scriptMemory,
-	"client-output-buffer-limit": (*pair).outputLimits,
-	"notify-keyspace-events":     (*pair).keyspaceEvents,
-	"protected-mode":             (*pair).protectedMode,
-	"tls-auth-clients":           (*pair).tlsLogin,
-	"tls-auth-clients-user":      (*pair).tlsLogin,
-	"tls-protocols":              (*pair).tlsLogin,
-	"min-replicas-to-write":      (*pair).minReplicas,
-	"min-replicas-max-lag":       (*pair).maxLag,
-	"replica-serve-stale-data":   (*pair).differs,
-	"replica-read-only":          (*pair).replicaReadOnly,
-
-	"cluster-enabled":                     (*pair).clusterMode,
-	"cluster-cross-slot":                  (*pair).crossSlot,
-	"cluster-allow-pubsubshard-when-down": (*pair).betweenClusters,
-	"cluster-allow-reads-when-down":       (*pair).betweenClusters,
-	"cluster-require-full-coverage":       (*pair).betweenClusters,
-	"cluster-preferred-endpoint-type":     (*pair).endpointType,
-}
-
-func (p *pair) differs() verdict { return verdict{noticeable: p.from.value != p.to.value} }
-func (p *pair) lower() verdict   { return verdict{noticeable: p.to.number() < p.from.number()} }
-
-// logsWrites reports whether a server has an AOF, or a group's log in its place.
-func (s *Server) logsWrites() bool { return s.inGroup() || s.settings["appendonly"].value == "yes" }
-
-// persistence applies a rule if the source logs its writes and the target heeds the settings of the AOF. inGroup is the
-// value that describes a group.
-func (p *pair) persistence(inGroup string, rule func() verdict) verdict {
-	if p.source.inGroup() {
-		p.from.value = inGroup
+// matters reports whether an application or an operator could notice a difference.
+func (p pair) matters() bool {
+	differs := p.from.value != p.to.value
+	switch p.name {
+	case "appendonly", "appendfsync", "no-appendfsync-on-rewrite", "save":
+		return p.risk() != ""
+	case "databases", "maxclients":
+		return p.to.number() < p.from.number()
+	case "maxmemory":
+		return differs || p.Resharded && p.from.number() != 0
+	case "lua-memory-limit": // only a tighter limit, because the default depends on the machine; 0 means none
+		return p.to.shown() && p.to.number() != 0 && (p.from.number() == 0 || p.to.number() < p.from.number())
+	case "notify-keyspace-events":
+		if p.hidesEvents() {
+			return p.from.value != strings.NewReplacer("n", "", "o", "", "c", "").Replace(p.to.value)
+		}
+	case "protected-mode":
+		return differs && p.source.isOpen() && p.target.isOpen()
+	case "tls-auth-clients", "tls-auth-clients-user", "tls-protocols":
+		return differs && p.source.acceptsTLS() && p.target.acceptsTLS()
+	case "min-replicas-max-lag":
+		return differs && p.source.settings[minReplicas].number() > 0
+	case "cluster-cross-slot":
+		differs = differs && p.from.value == "yes"
+		fallthrough
+	case "cluster-allow-pubsubshard-when-down", "cluster-allow-reads-when-down", "cluster-require-full-coverage",
+		"cluster-preferred-endpoint-type":
+		return differs && p.source.info.InCluster() && p.target.info.InCluster()
 	}
-	v := rule().when(p.source.logsWrites() && !p.target.inGroup())
-	if p.source.inGroup() {
-		v.remark = "The source is a quorum group, which syncs every write to disk."
+	return differs
+}
+
+// hidesEvents reports whether the source leaves out the classes n, o and c beside A, as Valkey and Redis do.
+func (p pair) hidesEvents() bool {
+	return p.name == "notify-keyspace-events" && !p.source.info.IsSigrun() && strings.Contains(p.from.value, "A")
+}
+
+// risk says how the target's value protects the data less than the source's, or returns "".
+func (p pair) risk() Risk {
+	falls := func(weakestFirst ...string) bool {
+		return slices.Index(weakestFirst, p.to.value) < slices.Index(weakestFirst, p.from.value)
 	}
-	return v
-}
-
-func (p *pair) appendOnly() verdict { return p.persistence("yes", p.differs) }
-
-func (p *pair) skipsSyncs() verdict { return p.persistence("no", p.differs).when(p.to.value == "yes") }
-
-func (p *pair) appendFsync() verdict {
-	weakestFirst := []string{"no", "everysec", "always"}
-	return p.persistence("always", func() verdict {
-		return verdict{noticeable: slices.Index(weakestFirst, p.to.value) < slices.Index(weakestFirst, p.from.value)}
-	})
-}
-
-func (p *pair) savePoints() verdict {
-	return p.differs().when(p.from.value != "" && !p.target.logsWrites())
-}
-
-func (p *pair) databases() verdict {
-	if p.source.inCluster() {
-		p.from.value = p.source.settings["cluster-databases"].value
+	logs := p.source.logsWrites()
+	switch p.name {
+	case "appendonly", "appendfsync":
+		return Persistence.when(logs && falls("no", "everysec", "always", "yes"))
+	case "no-appendfsync-on-rewrite":
+		return Persistence.when(logs && falls("yes", "no"))
+	case "save":
+		return Persistence.when(!p.target.logsWrites() && !savesAsOften(p.to.value, p.from.value))
+	case "stop-writes-on-bgsave-error":
+		return Persistence.when(!p.target.logsWrites() && p.source.settings["save"].value != "" && falls("no", "yes"))
+	case minReplicas:
+		isWeaker := p.to.number() < p.from.number() && !p.target.info.InGroup()
+		return Replication.when(isWeaker || p.target.lacksReplicas(p.to.number()))
+	case "min-replicas-max-lag": // 0 turns the limit off
+		isWeaker := p.from.number() != 0 && (p.to.number() == 0 || p.to.number() > p.from.number())
+		return Replication.when(isWeaker && !p.target.info.InGroup())
+	case "maxmemory-policy": // where one evicts a key, the other refuses a write
+		fromKeys, _, _ := strings.Cut(p.from.value, "-")
+		isLimited := p.source.settings["maxmemory"].number()+p.target.settings["maxmemory"].number() > 0
+		return Eviction.when(isLimited && !strings.HasPrefix(p.to.value, fromKeys))
+	case "protected-mode", "tls-auth-clients":
+		return Access.when(falls("no", "private", "optional", "yes"))
+	case "enable-debug-command", "enable-module-command", "enable-protected-configs", "lua-enable-insecure-api":
+		return Access.when(falls("yes", "local", "no"))
 	}
-	if !p.target.inCluster() {
-		return p.lower()
-	}
-	p.to.value = p.target.settings["cluster-databases"].value
-	return p.lower().byHand("In a cluster, cluster-databases sets the number.")
+	return ""
 }
 
-func (p *pair) maxMemory() verdict {
-	limit, machine := p.from.number(), p.target.info.Int("total_system_memory")
-	v := p.differs()
+// savesAsOften reports whether the save points in have are due whenever one of those in want is.
+func savesAsOften(have, want string) bool {
+	atMost := func(a, b string) bool { return setting{value: a}.number() <= setting{value: b}.number() }
+	points := slices.Collect(slices.Chunk(strings.Fields(have), 2))
+	for w := range slices.Chunk(strings.Fields(want), 2) {
+		if !slices.ContainsFunc(points, func(h []string) bool { return slices.EqualFunc(h, w, atMost) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// remarks has the settings that are never copied, with the reason.
+var remarks = map[string]string{
+	"protected-mode":        "It decides who can connect without a password.",
+	"tls-auth-clients":      "A change could lock this tool out.",
+	"tls-auth-clients-user": "A change could lock this tool out.",
+	"tls-protocols":         "A change could lock this tool out.",
+	"replica-read-only":     "The target must not accept writes while it follows the source.",
+	"cluster-enabled": "Clients need their cluster mode for a cluster, and only there. " +
+		"In a cluster, each command, transaction or script must stay within one slot.",
+	"cluster-preferred-endpoint-type": "The target's nodes must announce such endpoints first.",
+}
+
+// byHand says why copying the setting could do harm, or returns "".
+func (p pair) byHand() string {
+	wanted, target := p.from.number(), p.target.info
 	switch {
+	case p.name == "databases" && target.InCluster():
+		return "In a cluster, cluster-databases sets the number."
+	case p.name == minReplicas && p.target.lacksReplicas(wanted):
+		return "The target has too few replicas for that, and would refuse writes."
+	case strings.HasPrefix(p.name, "min-replicas-") && p.target.isFenced:
+		return "A migration uses the setting to keep writes off the target."
+	case p.name != "maxmemory":
+		return remarks[p.name]
 	case p.Resharded:
-		v.noticeable = limit != 0 || p.to.number() != 0
-		return v.byHand("The limit is per primary, and the number of primaries changes.")
-	case p.source.info.TierCapacity() > 0 || p.target.info.TierCapacity() > 0:
-		return v.byHand("The limit does not count the values in a tier.")
-	case limit == 0 || machine > 0 && limit > machine:
-		return v.byHand("The target's machine may need its limit.")
-	case limit < p.target.info.Int("used_memory"):
-		return v.byHand("The target already uses more than the source's limit.")
+		return "The limit is per primary, and the number of primaries changes."
+	case p.source.info.TierCapacity() > 0 || target.TierCapacity() > 0:
+		return "The limit does not count the values in a tier."
+	case wanted == 0 || wanted > target.Int("total_system_memory"):
+		return "The target's machine may need its limit."
+	case wanted < target.Int("used_memory"):
+		return "The target already uses more than the source's limit."
 	}
-	return v
-}
-
-// scriptMemory reports only a tighter limit, because the default depends on the machine. 0 means no limit.
-func (p *pair) scriptMemory() verdict {
-	limited := p.to.shown() && p.to.number() != 0
-	return verdict{noticeable: limited && (p.from.number() == 0 || p.to.number() < p.from.number())}
-}
-
-// outputLimits leaves out the limits of replicas. Each class of clients has a name and three numbers.
-func (p *pair) outputLimits() verdict {
-	for _, s := range []*setting{&p.from, &p.to} {
-		classes := slices.Collect(slices.Chunk(strings.Fields(s.value), 4))
-		classes = slices.DeleteFunc(classes, func(class []string) bool { return class[0] == "slave" })
-		s.value = strings.Join(slices.Concat(classes...), " ")
-	}
-	return p.differs()
-}
-
-// keyspaceEvents allows for Valkey and Redis, which do not show the classes n, o and c beside A.
-func (p *pair) keyspaceEvents() verdict {
-	if p.source.isSigrun() || !strings.Contains(p.from.value, "A") {
-		return p.differs()
-	}
-	visible := strings.NewReplacer("n", "", "o", "", "c", "").Replace(p.to.value)
-	return verdict{
-		noticeable: p.from.value != visible,
-		remark:     "The source does not show the classes n, o and c beside A, so look for them in its config file.",
-	}
-}
-
-// protectedMode matters only while the default user needs no password.
-func (p *pair) protectedMode() verdict {
-	user := p.target.users[acl.DefaultName]
-	return p.differs().when(user == nil || user.noPass).byHand("It decides who can connect without a password.")
-}
-
-func (p *pair) tlsLogin() verdict {
-	bothUseTLS := p.source.acceptsTLS() && p.target.acceptsTLS()
-	return p.differs().when(bothUseTLS).byHand("A change could lock this tool out.")
+	return ""
 }
 
 // FenceStep is what a migration adds to min-replicas-to-write, once or more, to make a server refuse writes.
 const FenceStep = 1_000_000
 
-func (s *Server) fenced() bool { return s.settings["min-replicas-to-write"].number() >= FenceStep }
+const minReplicas = "min-replicas-to-write"
 
-// minReplicas returns the user's value of min-replicas-to-write.
-func (s *Server) minReplicas() int64 { return s.settings["min-replicas-to-write"].number() % FenceStep }
-
-func (p *pair) minReplicas() verdict {
-	p.from.value = strconv.FormatInt(p.source.minReplicas(), 10)
-	p.to.value = strconv.FormatInt(p.target.minReplicas(), 10)
-	if p.target.info.Int("connected_slaves") < p.source.minReplicas() {
-		return p.differs().byHand("The target has too few replicas for that, and would refuse writes.")
+// useEffectiveValues replaces the values that do not say what the server does for an application.
+func (s *Server) useEffectiveValues() {
+	use := func(name, value string) { s.settings[name] = setting{value, s.settings[name].setter} }
+	if s.info.InGroup() { // its log takes the place of the AOF
+		use("appendonly", "yes")
+		use("appendfsync", "always")
+		use("no-appendfsync-on-rewrite", "no")
 	}
-	return p.keepFence()
-}
-
-func (p *pair) maxLag() verdict { return p.keepFence().when(p.source.minReplicas() > 0) }
-
-func (p *pair) keepFence() verdict {
-	if p.target.fenced() {
-		return p.differs().byHand("A migration uses the setting to keep writes off the target.")
+	if s.info.InCluster() {
+		use("databases", s.settings["cluster-databases"].value)
 	}
-	return p.differs()
+	s.isFenced = s.settings[minReplicas].number() >= FenceStep
+	use(minReplicas, strconv.FormatInt(s.settings[minReplicas].number()%FenceStep, 10))
+
+	const limits = "client-output-buffer-limit" // each class of clients has a name and three numbers
+	classes := slices.Collect(slices.Chunk(strings.Fields(s.settings[limits].value), 4))
+	classes = slices.DeleteFunc(classes, func(class []string) bool { return class[0] == "slave" })
+	use(limits, strings.Join(slices.Concat(classes...), " "))
 }
 
-func (p *pair) replicaReadOnly() verdict {
-	return p.differs().byHand("The target must not accept writes while it follows the source.")
-}
+func (s *Server) logsWrites() bool { return s.settings["appendonly"].value == "yes" }
 
-func (p *pair) clusterMode() verdict {
-	return p.differs().byHand("Clients need their cluster mode for a cluster, and only there." +
-		" In a cluster, each command, transaction or script must stay within one slot.")
-}
-
-func (p *pair) crossSlot() verdict { return p.betweenClusters().when(p.from.value == "yes") }
-
-func (p *pair) betweenClusters() verdict {
-	return p.differs().when(p.source.inCluster() && p.target.inCluster())
-}
-
-func (p *pair) endpointType() verdict {
-	return p.betweenClusters().byHand("The target's nodes must announce such endpoints first.")
+func (s *Server) lacksReplicas(wanted int64) bool {
+	return !s.info.IsReplica() && int64(len(Replicas(s.info))) < wanted
 }

@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net"
 
 	"sigrun/internal/acl"
 	"sigrun/internal/net/client"
@@ -20,43 +21,70 @@ import (
 
 // Server is how one server was set up at the time of [Read].
 type Server struct {
-	info    client.Info
-	login   string // the user that the tool is logged in as
-	overTLS bool   // the tool's connection uses TLS
+	info  client.Info
+	login client.Endpoint // the tool's own; it names the user even if that is the default one
 
 	settings     map[string]setting // by the name that Sigrun prefers
-	commands     commandTable
+	isFenced     bool
+	commands     Commands
+	aclList      []string
+	sentinels    []string // the users that Sentinels are logged in as
 	users, roles map[string]*account
 
-	// Why the server did not show its settings, its users, or which commands are disabled; nil if it did.
-	settingsErr, usersErr, disabledErr error
+	settingsErr, usersErr error // why the server did not show its settings, or its users and commands; or nil
 }
 
 // Read asks a server for its settings, users and commands, and changes nothing. A command that the server refuses is no
 // error: [Compare] then says what it could not compare.
-func Read(ctx context.Context, conn *remote.Conn) (*Server, error) {
-	info, err := conn.Info(ctx, "all")
-	if err != nil {
+func Read(ctx context.Context, conn *remote.Conn) (_ *Server, err error) {
+	s := &Server{login: conn.As(cmp.Or(conn.User, acl.DefaultName), conn.CurrentPassword())}
+	if s.info, err = conn.Info(ctx, "everything"); err != nil {
 		return nil, err
 	}
-	ownSection, err := conn.Info(ctx, "sigrun") // "all" omits it
-	if err != nil && !remote.Refused(err) {
+	if err := s.readSettings(ctx, conn); err != nil {
 		return nil, err
 	}
-	maps.Copy(info, ownSection)
-
-	s := &Server{info: info, login: cmp.Or(conn.User, acl.DefaultName), overTLS: conn.TLS != nil}
-	for _, read := range []func(context.Context, *remote.Conn) error{s.readSettings, s.readCommands, s.readUsers} {
-		if err := read(ctx, conn); err != nil {
-			return nil, err
-		}
+	s.usersErr = s.readUsers(ctx, conn)
+	if !remote.Refused(s.usersErr) && s.usersErr != errUnreadable {
+		return s, s.usersErr
 	}
 	return s, nil
 }
 
-func (s *Server) isSigrun() bool  { return s.info["sigrun_version"] != "" }
-func (s *Server) inGroup() bool   { return s.info["quorum_state"] != "" }
-func (s *Server) inCluster() bool { return s.info["cluster_enabled"] == "1" }
+// Record is a server's users and settings, for a file. It has password hashes, but no other secrets.
+type Record struct {
+	Users    []string          `json:"users"` // as in ACL LIST
+	Settings map[string]string `json:"settings"`
+}
 
-// hasReplicas reports whether servers follow s that have their own users and settings, unlike a group's members.
-func (s *Server) hasReplicas() bool { return s.info.Int("connected_slaves") > 0 && !s.inGroup() }
+// Record returns all that [Copy] could take from s. It fails if s has not shown its users or its settings.
+func (s *Server) Record() (Record, error) {
+	r := Record{s.aclList, map[string]string{}}
+	for name, setting := range s.settings {
+		if setting.shown() && !ignored(name) {
+			r.Settings[name] = setting.value
+		}
+	}
+	return r, cmp.Or(s.usersErr, s.settingsErr)
+}
+
+// With returns s as it would be with the users and settings of r. [Compare] that with s to restore them.
+func (s *Server) With(r Record) (*Server, error) {
+	recorded := *s
+	recorded.settings = map[string]setting{}
+	maps.Copy(recorded.settings, s.settings)
+	for name, value := range r.Settings {
+		recorded.settings[name] = setting{value, configSet(name)}
+	}
+	return &recorded, recorded.parseAccounts(r.Users)
+}
+
+// Replicas returns the addresses of the replicas in a server's INFO. A tool that reads the stream has the port 0.
+func Replicas(info client.Info) (addrs []string) {
+	for replica := range info.Numbered("slave") {
+		if replica["port"] != "0" {
+			addrs = append(addrs, net.JoinHostPort(replica["ip"], replica["port"]))
+		}
+	}
+	return addrs
+}

@@ -9,17 +9,18 @@ import (
 	"strings"
 
 	"sigrun/internal/config"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // settings compares all settings that either server shows.
 func (c *comparison) settings() {
 	if err := cmp.Or(c.source.settingsErr, c.target.settingsErr); err != nil {
-		c.add(Setting, "settings", fmt.Sprintf("Settings were not compared (%v).", err))
+		c.setting("settings", Unknown, fmt.Sprintf("Settings were not compared (%v).", err))
 		return
 	}
 	const inEveryRelease = "proto-max-bulk-len"
 	if !c.source.settings[inEveryRelease].shown() || !c.target.settings[inEveryRelease].shown() {
-		c.add(Setting, "settings", "A server shows only some of its settings. The others were not compared.")
+		c.setting("settings", Unknown, "A server shows only some of its settings. The others were not compared.")
 	}
 
 	var unknown []string
@@ -33,47 +34,56 @@ func (c *comparison) settings() {
 			unknown = append(unknown, name)
 		case c.source.settings[name].value != c.target.settings[name].value:
 			// The value could be a secret, or a path on the source's machine.
-			c.add(Setting, name, name+" has another value on the target. This tool does not know the setting.")
+			c.setting(name, "", name+" has another value on the target. This tool does not know the setting.")
 		}
 	}
 	if len(unknown) > 0 {
-		c.add(Setting, "settings", "The target lacks these settings of the source: "+strings.Join(unknown, ", ")+".")
+		c.setting("settings", "", "The target lacks these settings of the source: "+strings.Join(unknown, ", ")+".")
 	}
 }
 
 // knownSetting compares a setting of Sigrun's table.
 func (c *comparison) knownSetting(id config.ID) {
 	name := id.Name()
-	source, target := c.source.settings[name], c.target.settings[name]
-	if c.target.isSigrun() && !id.Effective() {
-		if source.value != id.Default() {
-			c.add(Setting, name, fmt.Sprintf("%s is %q on the source. The target ignores it.", name, source.value))
+	p := pair{c, name, c.source.settings[name], c.target.settings[name]}
+	if c.target.info.IsSigrun() && !id.Effective() {
+		if p.from.value != id.Default() {
+			c.setting(name, "", fmt.Sprintf("%s is %q on the source. The target ignores it.", name, p.from.value))
 		}
 		return
 	}
-
-	p := pair{comparison: c, from: source, to: target}
-	verdict := p.differs()
-	if rule := rules[name]; rule != nil {
-		verdict = rule(&p)
-	}
-	if !verdict.noticeable {
+	if !p.matters() {
 		return
 	}
+
+	risk := p.risk()
 	text := fmt.Sprintf("%s is %s on the source and %s on the target.", name, p.from.describe(), p.to.describe())
-	if verdict.remark != "" {
-		text += " " + verdict.remark
+	switch {
+	case risk == Persistence && c.source.info.InGroup():
+		text += " The source is a quorum group, which syncs every write to disk."
+	case p.hidesEvents():
+		text += " The source does not show the classes n, o and c beside A, so look for them in its config file."
 	}
 	switch flags := id.Flags(); {
-	case verdict.manual || !source.shown() || !target.shown():
-		c.add(Setting, name, text)
+	case p.byHand() != "":
+		c.setting(name, risk, text+" "+p.byHand())
+	case !p.from.shown() || !p.to.shown():
+		c.setting(name, risk, text)
 	case flags&config.Immutable != 0:
-		c.add(Setting, name, text+" A change needs a restart.")
-	case flags&config.Local != 0 && c.target.inGroup():
-		c.add(Setting, name, text+" Set it on each member of the group.")
+		c.setting(name, risk, text+" A change needs a restart.")
+	case flags&config.Local != 0 && c.target.info.InGroup():
+		c.setting(name, risk, text+" Set it on each member of the group.")
 	default:
-		c.add(Setting, name, text, slices.Concat(target.setter, []string{p.from.value}))
+		c.setting(name, risk, text, slices.Concat(p.to.setter, []string{p.from.value}))
 	}
+}
+
+// setting records a difference that is not about a user, and the command that removes it if there is one.
+func (c *comparison) setting(name string, risk Risk, text string, command ...remote.Command) {
+	if c.Shared && command != nil {
+		command, text = nil, text+" That is not copied, because it would apply to all keys of the target."
+	}
+	c.add(Difference{Kind: Setting, Name: name, Risk: risk, Text: text, commands: command})
 }
 
 func (s setting) describe() string {

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"crypto/tls"
 	"fmt"
 	"os"
 	"slices"
@@ -125,9 +126,7 @@ func TestCopySettings(t *testing.T) {
 		for range 2 {
 			result := copyTo(target, differences)
 			expectNames(t, result.Copied, all)
-			if !result.Saved {
-				t.Fatalf("not saved: %q", result.Notes)
-			}
+			testkit.NoError(t, result.Unsaved)
 		}
 		target.AwaitSaves()
 		target.Kill()
@@ -170,6 +169,78 @@ func TestRules(t *testing.T) {
 			expectText(t, differences, test.text)
 		})
 	}
+}
+
+func TestRisks(t *testing.T) {
+	base := read(harness.Sigrun.Start(t))
+	with := func(text string) *Server {
+		r := Record{Users: []string{"user default on nopass ~* &* +@all"}, Settings: map[string]string{}}
+		for line := range strings.SplitSeq(text, "; ") {
+			switch name, value, _ := strings.Cut(line, " "); name {
+			case "":
+			case "user":
+				r.Users = append(r.Users, line)
+			default:
+				r.Settings[name] = value
+			}
+		}
+		s, err := base.With(r)
+		testkit.NoError(t, err)
+		return s
+	}
+	const closed = "user default on #aa ~* &* +@all"
+	for _, test := range []struct {
+		source, target string
+		want           Risk
+	}{
+		{"appendonly yes", "save 1 1", Persistence},
+		{"appendonly yes", "appendonly yes; appendfsync no", Persistence},
+		{"appendonly yes", "appendonly yes; no-appendfsync-on-rewrite yes", Persistence},
+		{"appendfsync always", "", ""},
+		{"save 60 1 5 100", "save 60 1", Persistence},
+		{"save 60 1 5 100", "save 5 1", ""},
+		{"save 60 1", "appendonly yes", ""},
+		{"save 60 1", "save 60 1; stop-writes-on-bgsave-error no", Persistence},
+		{"min-replicas-to-write 1", "", Replication},
+		{"", "min-replicas-to-write 1", Replication},
+		{"maxmemory 9000000", "maxmemory-policy volatile-lru", Eviction},
+		{"maxmemory-policy volatile-ttl", "maxmemory 9000000; maxmemory-policy allkeys-lru", Eviction},
+		{"maxmemory-policy allkeys-lfu", "maxmemory 9000000", Eviction},
+		{"maxmemory-policy allkeys-lfu", "maxmemory 9000000; maxmemory-policy allkeys-lru", ""},
+		{"", "maxmemory-policy allkeys-lru", ""},
+		{"protected-mode yes", "protected-mode private", Access},
+		{"protected-mode yes", "protected-mode no; " + closed, ""},
+		{"enable-debug-command no", "", Access},
+		{closed, "", Access},
+		{closed, "user default on #bb ~* &* +@all; user other on #cc ~* +@all", ""},
+		{closed, closed + "; user guest on nopass ~* +get", Access},
+		{closed + "; user app on #aa ~app:* +get", closed + "; user app on #aa ~* +get", Access},
+		{closed + "; user app on #aa ~app:* +get", closed, ""},
+		{"user app on #aa ~app:* +get", "user app on nopass ~* +@all", ""},
+	} {
+		var got Risk
+		for _, d := range Compare(with(test.source), with(test.target), Options{}) {
+			got += d.Risk
+		}
+		if got != test.want {
+			t.Errorf("%q to %q: got the risk %q, want %q", test.source, test.target, got, test.want)
+		}
+	}
+}
+
+func TestRecordIsRestored(t *testing.T) {
+	source, target := harness.Sigrun.Start(t, "timeout 1000", "masterauth hunter2"), harness.Sigrun.Start(t)
+	source.Run("ACL SETUSER app on >hunter2 ~app:* +@read")
+	record, err := read(source).Record()
+	testkit.NoError(t, err)
+	if text := fmt.Sprint(record); strings.Contains(text, "hunter2") {
+		t.Fatalf("a password is in %s", text)
+	}
+	now := read(target)
+	then, err := now.With(record)
+	testkit.NoError(t, err)
+	expectNames(t, copyTo(target, Compare(then, now, Options{})).Copied, "user app, timeout")
+	target.Run("AUTH app hunter2")
 }
 
 func TestMemoryLimitIsPerPrimary(t *testing.T) {
@@ -225,7 +296,7 @@ func TestForbiddenCommands(t *testing.T) {
 	managed := harness.Valkey.OrSigrun().StartWithFile(t, "rename-command CONFIG ''\nrename-command ACL ''")
 	open := harness.Sigrun.Start(t)
 	for _, differences := range [][]Difference{compare(managed, open), compare(open, managed)} {
-		expectNames(t, differences, "users!, settings!, rename-command!")
+		expectNames(t, differences, "users!, settings!")
 		expectText(t, differences, "Settings were not compared ("+managed.Addr+" refused CONFIG")
 	}
 }
@@ -233,7 +304,7 @@ func TestForbiddenCommands(t *testing.T) {
 func TestTLSOnOneSide(t *testing.T) {
 	node := harness.Sigrun.Start(t)
 	plain, secure := read(node), read(node)
-	secure.overTLS = true
+	secure.login.TLS = &tls.Config{}
 	secure.settings["port"] = setting{"0", configSet("port")}
 	expectNames(t, Compare(secure, plain, Options{}), "tls-port!")
 	expectNames(t, Compare(plain, secure, Options{}), "port!")
@@ -244,11 +315,10 @@ func TestChangesThatAreNotSaved(t *testing.T) {
 	withoutFile, replica := harness.Sigrun.Start(t), harness.Sigrun.StartWithFile(t, "")
 	replica.ReplicaOf(source.Port)
 
-	for target, note := range map[*harness.Node]string{withoutFile: "without a config file", replica: "cutover"} {
-		result := copyTo(target, compare(source, target))
+	for target, cause := range map[*harness.Node]string{withoutFile: "without a config file", replica: "temporary"} {
+		result := copyTo(target, Compare(read(source), read(target), Options{InMigration: true}))
 		expectNames(t, result.Copied, "timeout")
-		expectText(t, result.Notes, note)
-		expectText(t, result.Saved, "false")
+		expectText(t, result.Unsaved, cause)
 	}
 	text, err := os.ReadFile(replica.ConfigFile)
 	testkit.NoError(t, err)
@@ -269,13 +339,13 @@ func TestGroup(t *testing.T) {
 	for range 2 {
 		result := copyTo(public, differences)
 		expectNames(t, result.Copied, "user app, timeout")
-		expectText(t, fmt.Sprint(result.Saved, result.Notes), "true []")
+		testkit.NoError(t, result.Unsaved)
 	}
 	for _, m := range group.Members {
 		m.AwaitReply("ACL USERS", "app")
 		m.AwaitReply("CONFIG GET timeout", "1000")
 	}
-	expectNames(t, compare(public, single), "appendfsync")
+	expectNames(t, compare(public, single), "appendfsync, replicas!")
 }
 
 func TestShards(t *testing.T) {

@@ -11,31 +11,68 @@ import (
 	"sigrun/internal/tools/shared/remote"
 )
 
-// users compares the source's roles and users with those of the same names on the target.
+// users compares roles and users with those of the same names, and the commands that they can run.
 func (c *comparison) users() {
 	if err := cmp.Or(c.source.usersErr, c.target.usersErr); err != nil {
-		c.add(User, "users", fmt.Sprintf("Users were not compared (%v).", err))
+		text := fmt.Sprintf("Users were not compared (%v).", err)
+		c.add(Difference{Kind: User, Name: "users", Risk: Unknown, Text: text})
+		if c.target.isOpen() && !c.source.isOpen() {
+			c.add(Difference{Kind: User, Name: "password", Risk: Access, Text: "The target needs no password."})
+		}
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.source.roles)) {
 		if c.canCopyRole(name) && !c.sameRole(name) {
 			text := fmt.Sprintf("Role %q is missing on the target, or has other permissions there.", name)
-			c.add(User, fmt.Sprintf("role %q", name), text, c.setRole(name))
+			c.add(Difference{Kind: User, Name: fmt.Sprintf("role %q", name), Text: text, commands: c.setRole(name)})
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.source.users)) {
-		c.user(name)
+	names := slices.AppendSeq(slices.Collect(maps.Keys(c.source.users)), maps.Keys(c.target.users))
+	for _, name := range union(names) {
+		if d := c.user(name); d.Text != "" {
+			c.add(d)
+		}
 	}
+	c.replicaLogin()
+	isManaged := c.source.settingsErr != nil // such a service disables what any other server needs
+	c.disabledCommands("source", cmp.Or(Unknown.when(isManaged), Access), c.source.commands, c.target.commands)
+	c.disabledCommands("target", "", c.target.commands, c.source.commands)
 }
 
-func (c *comparison) user(name string) {
-	label := fmt.Sprintf("user %q", name)
-	want, have := *c.source.users[name], c.target.users[name]
-	if have == nil {
-		c.add(User, label, fmt.Sprintf("User %q is missing on the target.", name), c.setUser(name, &want)...)
-		return
+// user returns a difference, which has no text if there is none.
+func (c *comparison) user(name string) Difference {
+	want, have := c.source.users[name], c.target.users[name]
+	d := Difference{Kind: User, Name: fmt.Sprintf("user %q", name), Risk: Access.when(c.grantsMore(want, have))}
+	switch {
+	case want == nil && d.Risk != "":
+		d.Text = fmt.Sprintf("Only the target has user %q, who needs no password.", name)
+	case want == nil:
+	case have == nil:
+		d.Text = fmt.Sprintf("User %q is missing on the target.", name)
+		if !c.Shared || !want.noPass {
+			d.commands = c.setUser(name, want)
+		}
+	default:
+		c.replaceUser(&d, name, *want, have)
 	}
+	return d
+}
 
+// grantsMore reports whether a user of the target may let in somebody, or allow something, that the source did not.
+// Either user may be nil.
+func (c *comparison) grantsMore(want, have *account) bool {
+	switch {
+	case have == nil || !have.on, c.source.isOpen() && c.source.unrestricted(c.source.users[acl.DefaultName]):
+		return false
+	case want == nil || !want.on:
+		return have.noPass
+	}
+	isSame := c.samePermissions(c.source.permissions(want), c.target.permissions(have))
+	return have.noPass && !want.noPass || !isSame && !c.source.unrestricted(want)
+}
+
+// replaceUser completes the difference for a user that both sides have. A copy must lock nobody out who is needed.
+func (c *comparison) replaceUser(d *Difference, name string, want account, have *account) {
 	dependent := c.target.dependentOn(name)
 	if dependent != "" && !want.noPass {
 		want.hashes = union(want.hashes, have.hashes...)
@@ -44,34 +81,76 @@ func (c *comparison) user(name string) {
 	if aspects == "" {
 		return
 	}
-	text := fmt.Sprintf("User %q differs on the target: %s.", name, aspects)
-	if dependent == "" {
-		c.add(User, label, text, c.setUser(name, &want)...)
-		return
+	d.Text = fmt.Sprintf("User %q differs on the target: %s.", name, aspects)
+	if have.on && have.noPass && !(want.on && want.noPass) {
+		d.Text += " There it needs no password."
 	}
-
-	keepsAccess := want.on && slices.ContainsFunc(c.source.permissions(&want), selector.unrestricted)
+	login := c.source.login
 	switch {
-	case !keepsAccess:
-		c.add(User, label, text+" A copy could lock out "+dependent+".")
+	case c.Shared:
+		d.Text += " It is not replaced, because other applications may use it."
+	case dependent == "":
+		d.commands = c.setUser(name, &want)
+	case have.noPass && c.canLogInAnew():
+		auth := []remote.Command{{"AUTH", login.User, login.Password}}
+		d.NewLogin = true
+		d.commands = slices.Concat(c.setUser(login.User, c.source.users[login.User]), auth, c.setUser(name, &want))
+	case !c.source.unrestricted(&want):
+		d.Text += " A copy could lock out " + dependent + "."
 	case want.noPass && !have.noPass:
-		c.add(User, label, text+" Only the target has a password, which is needed by "+dependent+".")
+		d.Text += " Only the target has a password, which is needed by " + dependent + "."
 	case have.noPass && !want.noPass:
-		c.add(User, label, text+" A password would lock out "+dependent+", so set one on the target first.")
+		d.Text += " A password would lock out " + dependent + ", so set one on the target first."
 	default:
-		text += " A copy keeps the target's passwords too, for " + dependent + "."
-		c.add(User, label, text, c.setUser(name, &want)...)
+		d.Text += " A copy keeps the target's passwords too, for " + dependent + "."
+		d.commands = c.setUser(name, &want)
 	}
 }
 
-// dependentOn says who must remain able to log in to s as a user, or returns "". Replicas are taken to be set up like
-// their primary.
+// canLogInAnew reports whether the tool's login to the source can serve the target's replicas and Sentinels, and the
+// tool itself. That user must not be needed on the target with another password.
+func (c *comparison) canLogInAnew() bool {
+	name := c.source.login.User
+	want, have := c.source.users[name], c.target.users[name]
+	if !c.MayLogInAnew || !c.source.unrestricted(want) || want.noPass {
+		return false
+	}
+	return have == nil || have.noPass || c.target.dependentOn(name) == "" || c.differingAspects(want, have) == ""
+}
+
+// replicaLogin gives a server the new login for its primary, if it has needed no password so far.
+func (c *comparison) replicaLogin() {
+	name := c.target.replicaUser()
+	losesLogin := func(d Difference) bool { return d.NewLogin && d.Name == fmt.Sprintf("user %q", name) }
+	if name == "" || !slices.ContainsFunc(c.found, losesLogin) {
+		return
+	}
+	c.add(Difference{
+		Kind: User, Name: "masteruser and masterauth", Text: "The target's replicas will need a password.",
+		commands: []remote.Command{
+			configSet("masteruser", c.source.login.User), configSet("masterauth", c.source.login.Password),
+			{"CLIENT", "KILL", "TYPE", "master"}, // the link's old user may have lost its permissions
+		},
+	})
+}
+
+// replicaUser returns the user that replicas log in as, or "" if there are none. All are taken to be set up alike.
+func (s *Server) replicaUser() string {
+	if s.info.InGroup() || !s.info.IsReplica() && len(Replicas(s.info)) == 0 {
+		return ""
+	}
+	return cmp.Or(s.settings["primaryuser"].value, acl.DefaultName)
+}
+
+// dependentOn says who must remain able to log in to s as a user, or returns "".
 func (s *Server) dependentOn(user string) string {
 	switch {
-	case user == s.login:
+	case user == s.login.User:
 		return "this tool"
-	case s.hasReplicas() && user == cmp.Or(s.settings["primaryuser"].value, acl.DefaultName):
+	case user == s.replicaUser():
 		return "the target's replicas"
+	case slices.Contains(s.sentinels, user):
+		return "the target's Sentinels"
 	}
 	return ""
 }
@@ -94,7 +173,7 @@ func (c *comparison) differingAspects(want, have *account) string {
 // samePermissions reports whether selectors of the source and of the target allow the same, in any order.
 func (c *comparison) samePermissions(source, target []selector) bool {
 	names := c.sharedCommands(slices.Concat(source, target)...)
-	summarize := func(table commandTable, selectors []selector) (summaries []string) {
+	summarize := func(table Commands, selectors []selector) (summaries []string) {
 		for _, s := range selectors {
 			denied := func(name string) bool { return !table.permits(s.commands, name) }
 			if permitted := slices.DeleteFunc(slices.Clone(names), denied); len(permitted) > 0 {
@@ -109,11 +188,11 @@ func (c *comparison) samePermissions(source, target []selector) bool {
 // sharedCommands returns the sorted commands that both servers have. It includes the first arguments that the
 // selectors name, such as "select|1".
 func (c *comparison) sharedCommands(selectors ...selector) []string {
-	names := c.target.commands.matching(c.source.commands.has)
+	names := c.target.commands.matching(c.source.commands.Has)
 	for _, s := range selectors {
 		for _, rule := range s.commands {
 			name := rule[1:]
-			if name != containerOf(name) && c.source.commands.has(name) && c.target.commands.has(name) {
+			if name != containerOf(name) && c.source.commands.Has(name) && c.target.commands.Has(name) {
 				names = append(names, name)
 			}
 		}
@@ -124,7 +203,8 @@ func (c *comparison) sharedCommands(selectors ...selector) []string {
 // canCopyRole reports whether the target has roles, and changing this one can lock nobody out who is needed.
 func (c *comparison) canCopyRole(role string) bool {
 	for name, user := range c.target.users {
-		if c.target.dependentOn(name) != "" && slices.Contains(user.roles, role) && !c.sameRole(role) {
+		isNeeded := c.Shared || c.target.dependentOn(name) != ""
+		if isNeeded && slices.Contains(user.roles, role) && !c.sameRole(role) {
 			return false
 		}
 	}
@@ -136,9 +216,9 @@ func (c *comparison) sameRole(name string) bool {
 	return have != nil && c.samePermissions(c.source.roles[name].selectors, have.selectors)
 }
 
-func (c *comparison) setRole(name string) remote.Command {
+func (c *comparison) setRole(name string) []remote.Command {
 	blank := remote.Command{"ACL", "SETROLE", name, "clearselectors", "resetkeys", "alldbs", "-@all"}
-	return append(blank, rulesFor(c.translate(c.source.roles[name].selectors))...)
+	return []remote.Command{append(blank, rulesFor(c.translate(c.source.roles[name].selectors))...)}
 }
 
 // setUser returns the commands that create or replace a user on the target. They set the user's roles first, so that
@@ -158,7 +238,7 @@ func (c *comparison) setUser(name string, user *account) (commands []remote.Comm
 		selectors = user.selectors
 		rules = append(rules, "role="+strings.Join(user.roles, ","))
 		for _, role := range user.roles {
-			commands = append(commands, c.setRole(role))
+			commands = append(commands, c.setRole(role)...)
 		}
 	}
 	reset := remote.Command{"ACL", "SETUSER", name, "reset"}
@@ -196,7 +276,7 @@ func (c *comparison) translate(selectors []selector) (translated []selector) {
 // Before 7.2, Redis does not list the rules that it was given, but others with the same effect on its own commands.
 // For example, it turns -@dangerous into -@admin and a list of names.
 func (c *comparison) newlyAtRisk(s selector) (names []string) {
-	if release(c.source.info["redis_version"]) >= release("7.2.0") || c.source.isSigrun() {
+	if release(c.source.info["redis_version"]) >= release("7.2.0") || c.source.info.IsSigrun() {
 		return nil
 	}
 	source, target := c.source.commands, c.target.commands
@@ -207,5 +287,5 @@ func (c *comparison) newlyAtRisk(s selector) (names []string) {
 	if !slices.ContainsFunc(source.inCategory("@write"), permitted) {
 		names = union(names, target.inCategory("@write")...)
 	}
-	return slices.DeleteFunc(names, source.has)
+	return slices.DeleteFunc(names, source.Has)
 }

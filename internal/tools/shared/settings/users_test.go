@@ -157,7 +157,6 @@ func TestReplicasAreNotLockedOut(t *testing.T) {
 
 	result := copyTo(target, compare(source, target))
 	expectText(t, result.Refused, "would lock out the target's replicas")
-	expectText(t, result.Notes, "Replicas do not get")
 }
 
 func TestUsersSurviveARestart(t *testing.T) {
@@ -168,7 +167,7 @@ func TestUsersSurviveARestart(t *testing.T) {
 		source.Run("ACL SETUSER app on >secret ~app:* +@read (~log +set)")
 
 		for _, target := range []*harness.Node{to.Start(t, "aclfile "+testkit.Quote(file)), to.StartWithFile(t, "")} {
-			expectText(t, copyTo(target, withoutVersions(compare(source, target))).Saved, "true")
+			testkit.NoError(t, copyTo(target, withoutVersions(compare(source, target))).Unsaved)
 			target.Kill()
 			target.Restart()
 			expectNames(t, withoutVersions(compare(source, target)), "")
@@ -182,6 +181,7 @@ func withRoles(n *harness.Node) *Server {
 	testkit.NoError(n.T(), s.parseAccounts([]string{
 		"role readers ~app:* resetchannels -@all +get",
 		"role writers ~log resetchannels -@all +set",
+		"user default on nopass ~* &* +@all",
 		"user app on nopass resetchannels -@all +ping role=readers,writers",
 	}))
 	return s

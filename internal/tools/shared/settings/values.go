@@ -60,6 +60,7 @@ func (s *Server) readSettings(ctx context.Context, conn *remote.Conn) error {
 			s.note(store, pair[0], pair[len(pair)-1], configSet(pair[0]))
 		}
 	}
+	s.useEffectiveValues()
 	return nil
 }
 
