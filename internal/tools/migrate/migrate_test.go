@@ -113,7 +113,7 @@ func TestThereAndBackByReplication(t *testing.T) {
 func TestLoginLastsUntilALaterRunCutsOver(t *testing.T) {
 	r := newRig(t, "masterauth earlier")
 	send(r.from, "SET k v", "CONFIG SET requirepass secret")
-	r.Source.Password = "secret"
+	r.Source.Password, r.Accept = "secret", []string{"access"}
 
 	confirm := r.Confirm
 	r.Confirm = nil
@@ -227,7 +227,7 @@ func TestChecksChangeNothing(t *testing.T) {
 		"warning: The target lacks commands that clients have used: STRLEN",
 		`pass --accept "memory"`,
 		`warning: User "app" is missing`,
-		`warning: User "default" differs on the target: permissions`,
+		`PROBLEM: User "default" differs on the target: permissions`,
 		`warning: databases is "16" on the source and "4" on the target`)
 	r.Accept = []string{"other,command:MSETNX"}
 	r.expect(Run, errAny, "which the target lacks. You have accepted that.")

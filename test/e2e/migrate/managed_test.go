@@ -27,7 +27,8 @@ func TestSourceWithoutKeyspaceInItsInfo(t *testing.T) {
 	target := sigrun(t)
 	contains(t, runMigrate(t, 1, "", "verify", addr, target.Addr), "300 different")
 
-	runMigrate(t, 0, "", addr, target.Addr, "--yes", "--writers-stopped", "--accept", "commands")
+	runMigrate(t, 0, "", addr, target.Addr, "--yes", "--writers-stopped",
+		"--accept", "commands,hidden-settings")
 	contains(t, runMigrate(t, 0, "", "verify", source.Addr, target.Addr), "Compared 300 keys")
 }
 

@@ -100,6 +100,7 @@ func between(t *testing.T, source, target *harness.Node) *migration {
 	m.Options = migrate.Options{Source: side(source), Target: side(target), Timeout: waitLimit, MaxPause: waitLimit}
 	m.StateDir = t.TempDir()
 	m.log = t.Output()
+	m.Accept = append(m.Accept, "access,persistence,replicas,hidden-settings") // see protection_test.go
 	m.Out = report.New(m, m)
 	m.Confirm = func() <-chan bool {
 		m.onAsk()
