@@ -56,26 +56,20 @@ func Verify(ctx context.Context, o Options) error {
 // findShardOrAll makes each address the only primary of its side if both belong to one shard of a cluster. That needs
 // no other shard to be up. Otherwise it finds both deployments.
 func (j *job) findShardOrAll(ctx context.Context) error {
-	if j.source.Sentinel != "" || j.target.Sentinel != "" {
+	for _, s := range j.sides() {
+		p, err := s.FindAlone(ctx)
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.role, err)
+		}
+		s.add(p)
+	}
+	src, dst := j.source.primaries[0], j.target.primaries[0]
+	if !sameShard(src.info, dst.info) {
 		return j.find(ctx)
 	}
-	seeds := verify.Pair{Source: j.source.To(j.source.Endpoint), Target: j.target.To(j.target.Endpoint)}
-	defer seeds.Source.Close()
-	defer seeds.Target.Close()
-	src, dst, err := seeds.Info(ctx, "default")
-	if err != nil {
-		return err
-	}
-	if !sameShard(src, dst) {
-		return j.find(ctx)
-	}
-	slots, err := slotsOfShard(ctx, seeds.Source)
-	if err != nil {
-		return err
-	}
-	j.source.add(j.source.Endpoint, slots, src)
-	j.target.add(j.target.Endpoint, slots, dst)
-	return nil
+	slots, err := slotsOfShard(ctx, src.Conn)
+	src.slots, dst.slots = slots, slots
+	return err
 }
 
 // slotsOfShard returns the slots of a cluster node's shard.
@@ -125,7 +119,7 @@ func (s *side) scope() string {
 func (j *job) checkDistinct() error {
 	for _, p := range j.pairs() {
 		switch {
-		case !sameServer(p.from.info, p.to.info):
+		case !sameServer(p.from.info, p.to.info) && p.from.Addr != p.to.Addr:
 		case len(j.source.primaries) == 1:
 			return errors.New("the source and the target are the same server")
 		default:
@@ -163,7 +157,7 @@ func (j *job) compare(ctx context.Context, pairs []pair) (*comparison, error) {
 	c := &comparison{pairs: pairs, results: make([]*verify.Result, len(pairs))}
 	var compared atomic.Int64
 	err := j.showKeys(Verifying, &compared, total, func() error {
-		return inParallel(j.source.primaries, func(from *server) error {
+		return deployment.Each(ctx, j.source.primaries, func(ctx context.Context, _ int, from *server) error {
 			return c.compareKeysOf(ctx, from, sample, func(keys int64) { compared.Add(keys) })
 		})
 	})
@@ -216,7 +210,7 @@ func (c *comparison) decideBusyInPause(ctx context.Context, o Options) error {
 	return nil
 }
 
-// decideBusyKeys completes a comparison before the cutover, and reports its result again.
+// decideBusyKeys completes a comparison, and reports its result again.
 func (j *job) decideBusyKeys(ctx context.Context, c *comparison) error {
 	if c.total().Busy == 0 {
 		return nil
@@ -227,5 +221,18 @@ func (j *job) decideBusyKeys(ctx context.Context, c *comparison) error {
 	if err := c.decideBusyInPause(ctx, j.options); err != nil {
 		return err
 	}
-	return j.reportResult(CuttingOver, *c.total())
+	result := c.total()
+	if err := j.reportResult(CuttingOver, *result); err != nil || result.Busy == 0 {
+		return err
+	}
+	var keys []string
+	for _, e := range result.BusyKeys {
+		keys = append(keys, e.String())
+	}
+	return j.reportBusy(CuttingOver, keys)
+}
+
+func (j *job) reportBusy(step Step, keys []string) error {
+	const text = "The copy may be incomplete, because keys keep changing (%s). --exclude leaves keys out."
+	return j.reportGaps(step, verify.Gaps{"busy-keys": fmt.Sprintf(text, listSome(keys))})
 }

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/tools/migrate/copier"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/report"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -34,10 +35,10 @@ type liveCopy struct {
 	copier    *copier.Copier
 	proof     proof
 	scans     bool // the method is byScan
+	byPasses  bool // the proof is a scanProof
 	replays   bool // the targets are in import-mode
 	mustClear bool // the target has data that the copy replaces
 
-	lastSource  *deployment.Deployment // the source when the copier was last known to follow it
 	nextRecheck clock.Mono
 	// indexChanged says that copyDefinitions has changed an index since the last comparison of the keys. An index that
 	// has been dropped on the target, or has expired there, may have taken its documents along.
@@ -47,24 +48,25 @@ type liveCopy struct {
 // proof shows that a running copier has brought everything over.
 type proof interface {
 	prepare(context.Context) error     // comes before each start of the copier
-	check(context.Context) error       // fails if the proof no longer holds
-	compare(context.Context) error     // waits for the data, and compares it while clients write
+	check(context.Context) error       // fails if the proof no longer holds; both sides have just been rechecked
+	compare(context.Context) error     // compares the data while clients write
+	conclude(context.Context) error    // see method
 	beforeFence(context.Context) error // does what can be done while clients still write
 	behindFence(context.Context) error // completes the copy once writes have stopped
 	summary() string
 }
 
 func newLiveCopy(j *job, report *Report) *liveCopy {
-	c := &liveCopy{job: j, scans: report.Method == byScan, mustClear: report.replaces, lastSource: j.source.found}
-	c.replays = !c.scans && j.canImport()
+	c := &liveCopy{job: j, scans: report.Method == byScan, mustClear: report.replaces}
+	c.byPasses = c.scans || j.target.any(hidesStatistics)
+	c.replays = !c.byPasses && j.canImport()
 	o := j.options
 	c.copier = copier.New(copier.Options{
 		Selection: o.Selection, Timeout: o.Timeout, Events: c.scans, Replay: c.replays,
 	})
-	if c.scans {
+	c.proof = &streamProof{liveCopy: c}
+	if c.byPasses {
 		c.proof = &scanProof{liveCopy: c}
-	} else {
-		c.proof = &streamProof{liveCopy: c}
 	}
 	return c
 }
@@ -76,7 +78,12 @@ func (j *job) canImport() bool {
 	return !j.target.any(lacksMode) && !mayHaveOtherKeys
 }
 
-func (c *liveCopy) stop() { c.copier.Stop() }
+func (c *liveCopy) stop() error {
+	c.copier.Stop()
+	return nil
+}
+
+func (c *liveCopy) conclude(ctx context.Context) error { return c.proof.conclude(ctx) }
 
 func (c *liveCopy) summary() string { return c.proof.summary() }
 
@@ -88,7 +95,7 @@ func (c *liveCopy) start(ctx context.Context) error {
 		return err
 	}
 	if c.mustClear {
-		if err := inParallel(c.target.primaries, func(p *server) error { return c.clear(ctx, p) }); err != nil {
+		if err := deployment.Each(ctx, c.target.primaries, c.clear); err != nil {
 			return err
 		}
 		c.mustClear = false
@@ -101,9 +108,29 @@ func (c *liveCopy) start(ctx context.Context) error {
 		return err
 	}
 	c.close()
-	c.lastSource = c.source.found
-	c.copier.Start(ctx, c.source.found, c.target.found)
+	c.copier.Start(context.WithoutCancel(ctx), c.source.found, c.target.found) // it may have to watch after a cutover
+	if !c.scans {
+		if err := c.awaitSnapshots(ctx); err != nil {
+			return err
+		}
+	}
 	return c.proof.compare(ctx)
+}
+
+// awaitSnapshots waits until the copier has caught up, and shows its progress.
+func (c *liveCopy) awaitSnapshots(ctx context.Context) error {
+	c.say(Copying, "Copying the snapshots of %s.", listAddrs(c.source.leaders()))
+	began, total := clock.Real.Mono(), c.source.sum(c.options.Selection.MaxKeys)
+	copied := func() report.Progress {
+		stats := c.copier.Stats()
+		return report.Progress{Keys: stats.Keys, TotalKeys: total, Bytes: stats.Bytes}
+	}
+	if err := c.meter(Copying).Watch(copied, func() error { return c.copier.CatchUp(ctx) }); err != nil {
+		return err
+	}
+	took := clock.Real.Mono().Sub(began).Round(time.Millisecond)
+	c.say(Copying, "The target has the data after %v, and follows new writes.", took)
+	return nil
 }
 
 // prepareServers changes the settings that the copy needs. They are restored at the end of the run.
@@ -142,7 +169,7 @@ func (c *liveCopy) prepareSource(ctx context.Context, p *server) error {
 }
 
 // clear deletes the keys that the copy replaces on a primary of the target.
-func (c *liveCopy) clear(ctx context.Context, p *server) error {
+func (c *liveCopy) clear(ctx context.Context, _ int, p *server) error {
 	if c.options.Selection.IsAll() {
 		_, err := p.Do(ctx, "FLUSHALL", "SYNC") // the new data needs the memory
 		if !remote.Refused(err) {
@@ -167,45 +194,28 @@ func (c *liveCopy) recover(ctx context.Context, err error) error {
 			break
 		}
 		c.say(Copying, "The copy was interrupted: %v", err)
-		c.stop()
-		for _, s := range c.sides() {
-			if err := s.awaitPrimaries(ctx); err != nil {
+		c.copier.Stop()
+		if err := inTurn(ctx, c.source.awaitPrimaries, c.target.awaitPrimaries); err != nil {
+			return err
+		}
+		if addr := c.copier.FindLoss(c.source.found); addr != "" {
+			what := addr + " has restarted or taken over, and cannot show that it has all writes"
+			if err := c.reportLoss(what); err != nil {
 				return err
 			}
 		}
-		if err := checkDataSurvived(c.lastSource, c.source.found); err != nil {
-			return err
-		}
-		c.say(Copying, "Continuing with %s.", describePrimaries(c.source))
+		c.say(Copying, "Continuing with %s.", listAddrs(c.source.leaders()))
 		err = c.start(ctx)
 	}
 	return err
 }
 
-// checkDataSurvived fails if a primary of the source seems to have restarted without its data. The copier would delete
-// the last copy.
-func checkDataSurvived(before, now *deployment.Deployment) error {
-	for _, is := range now.Primaries {
-		for _, was := range before.Primaries {
-			isReplaced := *was.Slots == *is.Slots && was.Info.Identity() != is.Info.Identity()
-			// A stale snapshot has the same history too, but an earlier offset.
-			keptHistory := is.Info["master_replid2"] == was.Info["master_replid"] &&
-				is.Info.Int("second_repl_offset") > was.Info.Offset()
-			if isReplaced && !keptHistory && was.Info.Keys() > 2*is.Info.Keys() {
-				return fmt.Errorf("%s seems to have restarted without its data: it has %d keys, and had %d; "+
-					"the target keeps what has been copied", is.Addr, is.Info.Keys(), was.Info.Keys())
-			}
-		}
-	}
-	return nil
-}
+// lossGap is the name of the gap for a source that may have lost writes.
+const lossGap = "lost-writes"
 
-func describePrimaries(s *side) string {
-	var addrs []string
-	for _, p := range s.primaries {
-		addrs = append(addrs, p.Addr)
-	}
-	return listSome(addrs)
+func (j *job) reportLoss(what string) error {
+	return j.reportGaps(Copying, verify.Gaps{lossGap: what + ". The target may hold their last copy, " +
+		"which following the source would delete."})
 }
 
 // keepUp notices a failure of the copier, and a failover that has left the old primary reachable.
@@ -228,26 +238,16 @@ func (c *liveCopy) refreshAndRecheck(ctx context.Context, step Step) error {
 }
 
 func (c *liveCopy) recheck(ctx context.Context) error {
-	err := inParallel(c.sides(), func(s *side) error { return s.recheck(ctx) })
+	err := deployment.Each(ctx, c.sides(), func(ctx context.Context, _ int, s *side) error { return s.recheck(ctx) })
 	if err != nil {
 		return err
 	}
-	c.lastSource = c.source.found
 	if err := c.proof.check(ctx); err != nil {
 		return err
 	}
-	return c.checkEvictions(ctx)
-}
-
-// checkEvictions reports a gap if the target has evicted keys, which may be the copy's or those of other applications.
-func (c *liveCopy) checkEvictions(ctx context.Context) error {
 	gaps := verify.Gaps{}
-	for _, p := range c.target.primaries {
-		info, err := p.Info(ctx, "stats")
-		if err != nil {
-			return err
-		}
-		if evicted := info.Int("evicted_keys") - p.info.Int("evicted_keys"); evicted > 0 {
+	for i, p := range c.target.found.Primaries { // the keys may be the copy's, or those of other applications
+		if evicted := p.Info.Int("evicted_keys") - c.target.primaries[i].info.Int("evicted_keys"); evicted > 0 {
 			gaps["evictions"] = fmt.Sprintf("%s has evicted %d keys. Raise its maxmemory.", p.Addr, evicted)
 		}
 	}
@@ -258,6 +258,9 @@ func (c *liveCopy) checkEvictions(ctx context.Context) error {
 func (c *liveCopy) cutOver(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		err := c.tryCutOver(ctx)
+		if err == nil && c.canFence() {
+			return c.stop()
+		}
 		if err == nil || attempt == maxRecoveries {
 			return err
 		}
@@ -267,35 +270,40 @@ func (c *liveCopy) cutOver(ctx context.Context) error {
 	}
 }
 
-func (c *liveCopy) tryCutOver(ctx context.Context) error {
+func (c *liveCopy) tryCutOver(ctx context.Context) (err error) {
+	if !c.canFence() && c.writers == nil { // the user has stopped the writers
+		if c.writers, err = watchWriters(ctx, c); err != nil {
+			return err
+		}
+	}
 	if err := c.refreshAndRecheck(ctx, CuttingOver); err != nil {
 		return err
 	}
-	if err := c.prepareCutOver(ctx); err != nil {
-		return err
-	}
-	if err := c.proof.beforeFence(ctx); err != nil {
+	// The last of these keeps the pause short.
+	if err := inTurn(ctx, c.prepareCutOver, c.proof.beforeFence, c.copier.CatchUp); err != nil {
 		return err
 	}
 	standbys, err := c.awaitStandbys(ctx, c.target.found.Standbys)
 	if err != nil {
 		return err
 	}
-	if !c.canFence() { // the user has stopped the writers
-		return c.complete(ctx, standbys)
+	if c.writers != nil {
+		return c.complete(ctx, c.writers.awaitSilence, standbys)
 	}
-	return c.fenced(ctx, func() error { return c.complete(ctx, standbys) })
+	return c.fenced(ctx, func() error {
+		if c.byPasses {
+			return c.complete(ctx, c.proof.behindFence, standbys)
+		}
+		tooSlow := errors.New("the target did not catch up within --max-pause")
+		limited, cancel := context.WithTimeoutCause(ctx, c.options.MaxPause, tooSlow)
+		defer cancel()
+		return c.complete(limited, c.proof.behindFence, standbys)
+	})
 }
 
-// complete makes the target and these standbys of it ready for clients. The source must take no more writes.
-func (c *liveCopy) complete(ctx context.Context, standbys []client.Endpoint) error {
-	if c.canFence() && !c.scans {
-		var cancel context.CancelFunc
-		tooSlow := errors.New("the target did not catch up within --max-pause")
-		ctx, cancel = context.WithTimeoutCause(ctx, c.options.MaxPause, tooSlow)
-		defer cancel()
-	}
-	if err := c.proof.behindFence(ctx); err != nil {
+// complete calls copyRest, and makes the target and these standbys of it ready for clients.
+func (c *liveCopy) complete(ctx context.Context, copyRest task, standbys []client.Endpoint) error {
+	if err := copyRest(ctx); err != nil {
 		return err
 	}
 	if _, err := c.awaitStandbys(ctx, standbys); err != nil {
@@ -304,10 +312,11 @@ func (c *liveCopy) complete(ctx context.Context, standbys []client.Endpoint) err
 	if err := c.refreshAndRecheck(ctx, CuttingOver); err != nil {
 		return err
 	}
-	if !c.replays {
-		return nil
+	if err := c.copier.Hold(ctx); err != nil || !c.replays {
+		return err
 	}
-	return inParallel(c.target.primaries, func(p *server) error { // also if a run without a state file has set it
+	// Also if a run without a state file has set it.
+	return deployment.Each(ctx, c.target.primaries, func(ctx context.Context, _ int, p *server) error {
 		_, err := p.Do(ctx, "CONFIG", "SET", importMode, "no")
 		return err
 	})

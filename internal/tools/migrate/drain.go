@@ -22,88 +22,51 @@ const (
 	quietRounds = 3               // how many rounds in a row must find no client
 )
 
-// drain closes the connections of the source's clients, for at most Options.Drain. It only warns about failures.
+// drain closes the connections of the source's clients, for at most Options.Drain. It only warns about failures: a
+// client that stays either cannot write, or is found by the writerWatch.
 func (j *job) drain(ctx context.Context) {
-	if j.options.Drain == 0 || !j.options.Selection.IsAll() { // other applications still use the source
+	if !j.options.Selection.IsAll() { // other applications still use the source
 		return
 	}
-	d := &drainer{job: j, announced: map[string]bool{}}
-	for _, endpoint := range j.source.endpoints() {
-		conn := j.source.To(endpoint)
-		defer conn.Close()
-		d.servers = append(d.servers, conn)
-	}
-	d.run(ctx)
-}
-
-// drainer is the state of one drain.
-type drainer struct {
-	*job
-	servers   []*remote.Conn  // those that have not failed
-	announced map[string]bool // by describeClient
-}
-
-func (d *drainer) run(ctx context.Context) {
-	deadline := clock.Real.Mono().Add(d.options.Drain)
+	deadline := clock.Real.Mono().Add(j.options.Drain)
+	servers := j.source.endpoints()
 	roundsLeft := 1 // without any client, one round is enough
 	var lastSeen string
 	for {
-		counts := d.closeAll(ctx)
-		if len(d.servers) == 0 {
-			return
-		}
+		counts := map[string]int{}
+		servers = slices.DeleteFunc(servers, func(at client.Endpoint) (hasFailed bool) {
+			err := closeClients(ctx, j.source.To(at), counts)
+			if err != nil && ctx.Err() == nil {
+				j.out(Draining).Warn("Cannot close the connections to %s: %v", at.Addr, err)
+			}
+			return err != nil
+		})
+		roundsLeft--
 		if len(counts) > 0 {
-			d.announce(counts)
-			lastSeen = describeClients(counts)
 			roundsLeft = quietRounds
-		} else {
-			roundsLeft--
+			if seen := describeClients(counts); seen != lastSeen {
+				lastSeen = seen
+				j.say(Draining, "Closing the connections of %s.", seen)
+			}
 		}
 
-		if roundsLeft == 0 {
-			d.say(Draining, "No client is connected to %s.", listSome(addrsOf(d.servers)))
+		switch {
+		case len(servers) == 0:
 			return
-		}
-		if clock.Real.Mono() > deadline || !clock.SleepContext(ctx, drainPeriod) {
-			d.say(Draining, "warning: The source was last used by %s. When they are set up for the target, "+
+		case roundsLeft == 0:
+			j.say(Draining, "No client is connected to %s.", listAddrs(servers))
+			return
+		case clock.Real.Mono() > deadline || !clock.SleepContext(ctx, drainPeriod):
+			j.out(Draining).Warn("The source was last used by %s. When they are set up for the target, "+
 				"run this command again to close their connections.", lastSeen)
 			return
 		}
 	}
 }
 
-// closeAll runs closeClients on each server, and returns the counts. It gives up on a server that fails.
-func (d *drainer) closeAll(ctx context.Context) map[string]int {
-	counts := map[string]int{}
-	var working []*remote.Conn
-	for _, server := range d.servers {
-		switch err := closeClients(ctx, server, counts); {
-		case err == nil:
-			working = append(working, server)
-		case ctx.Err() == nil:
-			d.say(Draining, "warning: Cannot close the connections to %s: %v", server.Addr, err)
-		}
-	}
-	d.servers = working
-	return counts
-}
-
-// announce names the clients that have not been seen before.
-func (d *drainer) announce(counts map[string]int) {
-	newcomers := map[string]int{}
-	for who, count := range counts {
-		if !d.announced[who] {
-			d.announced[who] = true
-			newcomers[who] = count
-		}
-	}
-	if len(newcomers) > 0 {
-		d.say(Draining, "Closing the connections of %s.", describeClients(newcomers))
-	}
-}
-
 // closeClients closes the connections of applications to a server, and counts them by describeClient.
 func closeClients(ctx context.Context, server *remote.Conn, counts map[string]int) error {
+	defer server.Close()
 	clients, err := server.Clients(ctx)
 	if err != nil {
 		return err
@@ -159,9 +122,10 @@ func listSome(items []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ", "), len(items)-shown)
 }
 
-func addrsOf(conns []*remote.Conn) (addrs []string) {
-	for _, conn := range conns {
-		addrs = append(addrs, conn.Addr)
+func listAddrs(servers []client.Endpoint) string {
+	var addrs []string
+	for _, at := range servers {
+		addrs = append(addrs, at.Addr)
 	}
-	return addrs
+	return listSome(addrs)
 }

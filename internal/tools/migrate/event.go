@@ -37,6 +37,7 @@ type Report struct {
 // Summary describes the source or the target.
 type Summary struct {
 	Address   string `json:"address"`
+	Sentinel  string `json:"sentinel,omitempty"` // if Address is a Sentinel's, its name for the primary
 	Version   string `json:"version"`
 	Primaries int    `json:"primaries"`
 	Keys      int64  `json:"keys"`
@@ -64,7 +65,9 @@ func (r *Report) text() string {
 
 func (s Summary) text() string {
 	where := s.Address
-	if s.Primaries > 1 {
+	if s.Sentinel != "" {
+		where = fmt.Sprintf("%q of the Sentinel %s", s.Sentinel, s.Address)
+	} else if s.Primaries > 1 {
 		where += fmt.Sprintf(" with %d shards", s.Primaries)
 	}
 	return fmt.Sprintf("%s at %s, %d keys, %d function libraries, %d search definitions, %s",
@@ -80,8 +83,11 @@ func resultText(r *verify.Result) string {
 		text += fmt.Sprintf(", %d too busy to compare", r.Busy)
 	}
 
-	for _, e := range r.Examples {
-		text += fmt.Sprintf("\ndb %d, key %.200q: %s", e.DB, e.Key, e.Reason)
+	for _, e := range slices.Concat(r.Examples, r.BusyKeys) {
+		text += fmt.Sprintf("\n%v: %s", e, e.Reason)
+	}
+	if r.Busy > 0 {
+		text += "\nA cutover, or verify with --pause, compares busy keys while writes wait. --exclude leaves keys out."
 	}
 	if r.FunctionsDiffer {
 		text += "\nThe function libraries differ."

@@ -15,16 +15,10 @@ import (
 var errInDoubt = errors.New("the outcome of the failover is unknown; send the source FAILOVER ABORT, then ROLE to " +
 	"see which server is the primary")
 
-// roleSwap cuts over with FAILOVER. The source pauses writes, waits until the target has them all, and connects to it
-// as a replica. Only that connection promotes the target. So the roles cannot change unless the way back works, and no
-// write depends on this process staying alive.
-type roleSwap struct {
-	*job
-	pair
-}
-
-// run returns nil if the roles have changed.
-func (r roleSwap) run(ctx context.Context) error {
+// swapRoles cuts over with FAILOVER, and returns nil if the roles have changed. The source pauses writes, waits until
+// the target has them all, and connects to it as a replica. Only that connection promotes the target. So the roles
+// cannot change unless the way back works, and no write depends on this process staying alive.
+func (r *replicator) swapRoles(ctx context.Context) error {
 	if err := r.from.changes.set(ctx, loginSettings(r.options.Target)...); err != nil {
 		return err
 	}
@@ -54,7 +48,7 @@ func (r roleSwap) run(ctx context.Context) error {
 }
 
 // checkPromotion makes sure that the target is a primary exactly if the source has stepped down.
-func (r roleSwap) checkPromotion(ctx context.Context, swapped bool) error {
+func (r *replicator) checkPromotion(ctx context.Context, swapped bool) error {
 	info, err := r.Target.Info(ctx, "replication")
 	if err != nil {
 		return nil // without an answer, trust the source
@@ -77,7 +71,7 @@ func (r roleSwap) checkPromotion(ctx context.Context, swapped bool) error {
 }
 
 // failover starts a failover and waits for its end, for at most MaxPause.
-func (r roleSwap) failover(ctx context.Context) error {
+func (r *replicator) failover(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -106,35 +100,24 @@ func (r roleSwap) failover(ctx context.Context) error {
 
 // requestAck makes the target report its offset to the source now. The paused source would otherwise wait up to a
 // second for the next regular acknowledgement.
-func (r roleSwap) requestAck(ctx context.Context) error {
+func (r *replicator) requestAck(ctx context.Context) error {
 	isPong := func(reply client.Reply) bool { return reply.Text == "PONG" }
 	_, err := r.Target.Flush(ctx, isPong, remote.Command{"REPLCONF", "GETACK", "*"})
 	return err
 }
 
-// endFailover aborts the failover if it is still running, and reports how it ended. It tries several times, because
-// the connection may have broken.
-func (r roleSwap) endFailover(ctx context.Context) (swapped bool, err error) {
-	const tries = 3
-	for range tries {
-		if swapped, err = r.abortFailover(ctx); err == nil {
-			return swapped, nil
-		}
-	}
-	return false, err
-}
-
-func (r roleSwap) abortFailover(ctx context.Context) (swapped bool, err error) {
-	replies, err := r.Source.Pipeline(ctx, remote.Command{"FAILOVER", "ABORT"}) // refused if the failover is over
-	if err != nil {
+// endFailover aborts the failover if it is still running, and reports how it ended.
+func (r *replicator) endFailover(ctx context.Context) (swapped bool, err error) {
+	_, refusal := doWithRetry(ctx, r.Source, "FAILOVER", "ABORT") // refused if the failover is over
+	text, err := doWithRetry(ctx, r.Source, "INFO")
+	switch info := client.ParseInfo(text.Text); {
+	case err != nil:
 		return false, err
+	case !sameServer(r.from.info, info):
+		return false, errors.New("the source has restarted")
+	case failingOver(info):
+		return false, cmp.Or(refusal, errors.New("the source is still failing over"))
+	default:
+		return info.IsReplica(), nil
 	}
-	info, err := r.Source.Info(ctx, "replication")
-	if err != nil {
-		return false, err
-	}
-	if failingOver(info) {
-		return false, cmp.Or(replies[0].Err, errors.New("the source is still failing over"))
-	}
-	return info.IsReplica(), nil
 }

@@ -1,15 +1,19 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"maps"
 	"strconv"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/settings"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // A source that cannot become a replica is fenced instead: it refuses writes because it wants more replicas than
@@ -22,23 +26,23 @@ const (
 	fenceOpen    = 0
 	fenceClosing = settings.FenceStep     // a cutover has begun
 	fenceClosed  = 2 * settings.FenceStep // the target has taken over
+	// hadNoLag is added to a state if lagSetting was 0, which would disable the fence.
+	hadNoLag   = 4 * settings.FenceStep
+	lagSetting = "min-replicas-max-lag"
 )
 
-// parseFence splits a value of fenceSetting.
-func parseFence(text string) (state, own int64) {
-	n, _ := strconv.ParseInt(text, 10, 64)
-	return n - n%settings.FenceStep, n % settings.FenceStep
-}
+// fenceIn returns the state in a value of fenceSetting.
+func fenceIn(value client.Reply) int64 { return value.Int()%hadNoLag - value.Int()%settings.FenceStep }
 
-func (s *serverFacts) fenceState() int64 {
-	state, _ := parseFence(s.setting(fenceSetting))
-	return state
-}
+func (s *serverFacts) fenceState() int64 { return fenceIn(s.settings.Field(fenceSetting)) }
 
 // howToOpen returns the command that lifts a server's fence.
 func (s *serverFacts) howToOpen() string {
-	_, own := parseFence(s.setting(fenceSetting))
-	return fmt.Sprintf("CONFIG SET %s %d", fenceSetting, own)
+	text := fmt.Sprintf("CONFIG SET %s %d", fenceSetting, s.settings.Field(fenceSetting).Int()%settings.FenceStep)
+	if s.info["config_file"] != "" {
+		text += " and CONFIG REWRITE"
+	}
+	return text
 }
 
 // canFence reports whether the cutover can stop the writes to the source. With a selection, other applications go on
@@ -47,125 +51,93 @@ func (j *job) canFence() bool {
 	return j.options.Selection.IsAll() && !j.source.any(func(s *serverFacts) bool { return !s.canFence() })
 }
 
-// fence changes the fence of all servers of a side that could take writes. It has no state file: a later run must not
-// lift a fence by itself, because the target could have taken over.
-type fence struct{ standbys, primaries []*settingChanges }
+// stopsWrites reports whether the source refuses writes after the cutover.
+func (j *job) stopsWrites() bool { return j.swaps || j.canFence() }
 
-// attach adds the servers of a side that answer, and connects to them. The caller must call close.
-func (f *fence) attach(ctx context.Context, s *side) {
-	for _, endpoint := range s.found.Standbys {
-		conn := s.To(endpoint)
-		if _, err := conn.Do(ctx, "PING"); err != nil {
-			s.job.say(CuttingOver, "warning: Leaving %s alone on a replica of the %s: %v", fenceSetting, s.role, err)
-			continue
-		}
-		f.standbys = append(f.standbys, newSettingChanges(conn, stateFile{}))
-	}
-	for _, p := range s.primaries {
-		f.primaries = append(f.primaries, newSettingChanges(p.Conn, stateFile{}))
-	}
-}
-
-func (f *fence) all() []*settingChanges { return slices.Concat(f.standbys, f.primaries) }
-
-func (f *fence) close() {
-	for _, c := range f.all() {
-		c.conn.Close()
-	}
-}
-
-// raise begins a cutover. The standbys come first, so that a failover cannot open a fence that is being raised.
-func (f *fence) raise(ctx context.Context) error {
-	raiseOne := func(c *settingChanges) error { return setFence(ctx, c, fenceClosing) }
-	if err := inParallel(f.standbys, raiseOne); err != nil {
-		return err
-	}
-	return inParallel(f.primaries, raiseOne)
-}
-
-// set gives each server a state, even if others fail.
-func (f *fence) set(ctx context.Context, state int64) error {
-	return inParallel(f.all(), func(c *settingChanges) error { return setFence(ctx, c, state) })
-}
-
-func setFence(ctx context.Context, c *settingChanges, state int64) error {
-	const lagSetting = "min-replicas-max-lag"
-	replies, err := c.conn.DoAll(ctx,
-		remote.Command{"CONFIG", "GET", lagSetting}, remote.Command{"CONFIG", "GET", fenceSetting})
-	if err != nil {
-		return err
-	}
-	if lag := replies[0].At(1).Text; lag == "0" && state != fenceOpen { // that would disable the fence
-		if err := c.set(ctx, setting{lagSetting, "10"}); err != nil {
+// setFence gives some servers of the side a state. There is no state file: a later run must not lift a fence by itself,
+// because the target could have taken over.
+func (s *side) setFence(ctx context.Context, servers []client.Endpoint, state int64, gaps verify.Gaps) error {
+	return s.visit(ctx, servers, gaps, func(conn *remote.Conn) error {
+		now, err := doWithRetry(ctx, conn, "CONFIG", "GET", lagSetting, fenceSetting)
+		if err != nil {
 			return err
 		}
-	}
-	_, own := parseFence(replies[1].At(1).Text)
-	return c.set(ctx, setting{fenceSetting, strconv.FormatInt(state+own, 10)})
-}
-
-// restore undoes all changes, even if ctx has ended.
-func (f *fence) restore(ctx context.Context) error {
-	return inParallel(f.all(), func(c *settingChanges) error { return c.restore(ctx, nil) })
-}
-
-// checkRaised fails if a primary has lost its fence.
-func (f *fence) checkRaised(ctx context.Context) error {
-	return inParallel(f.primaries, func(c *settingChanges) error {
-		r, err := c.conn.Do(ctx, "CONFIG", "GET", fenceSetting)
-		if state, _ := parseFence(r.At(1).Text); err == nil && state != fenceClosing {
-			return fmt.Errorf("somebody changed %s on %s during the cutover", fenceSetting, c.conn.Addr)
+		was, lag := now.Field(fenceSetting).Int(), now.Field(lagSetting).Text
+		value := state + was%settings.FenceStep
+		switch hasNoLag := lag == "0" || was >= hadNoLag; {
+		case hasNoLag && state == fenceOpen:
+			lag = "0"
+		case hasNoLag:
+			value, lag = value+hadNoLag, "10"
 		}
+		// Not interruptible, or it could arrive after the command that undoes it.
+		_, err = doWithRetry(ctx, conn, "CONFIG", "SET", fenceSetting, strconv.FormatInt(value, 10), lagSetting, lag)
 		return err
 	})
 }
 
+// fence is that of a target which has been a source before. The zero value has no servers.
+type fence struct{ side *side }
+
+func (f *fence) attach(_ context.Context, s *side) { f.side = s }
+
+// set gives the servers a state. The cutover finds the standbys that do not answer.
+func (f *fence) set(ctx context.Context, state int64) error {
+	if f.side == nil {
+		return nil
+	}
+	return f.side.setFence(ctx, f.side.endpoints(), state, verify.Gaps{})
+}
+
+// restore closes the fence again, even if ctx has ended.
+func (f *fence) restore(ctx context.Context) error {
+	return f.set(context.WithoutCancel(ctx), fenceClosed)
+}
+
 // fenced calls complete while the source refuses writes. If that fails, writes resume.
 func (j *job) fenced(ctx context.Context, complete func() error) error {
-	f := &fence{}
-	defer f.close()
-	f.attach(ctx, j.source)
-	howToOpen := j.source.primaries[0].howToOpen()
-	uninterrupted := context.WithoutCancel(ctx)
-	if err := j.completeBehind(ctx, f, complete); err != nil {
-		if f.restore(ctx) == nil {
-			return err
-		}
-		if failure := j.openSource(uninterrupted); failure != nil {
-			return fmt.Errorf("%v\nThe source may still refuse writes (%v). Send each of its servers %s",
-				err, failure, howToOpen)
-		}
-		return err
+	err := j.completeBehindFence(ctx, complete)
+	if err == nil {
+		return nil
 	}
-	// The target is in charge now, and the source refuses writes in either state.
-	if err := f.set(uninterrupted, fenceClosed); err != nil {
-		j.say(CuttingOver, "warning: The source may not remember that the cutover has finished: %v", err)
+	ctx, s, gaps := context.WithoutCancel(ctx), j.source, verify.Gaps{}
+	failure := s.setFence(ctx, s.endpoints(), fenceOpen, gaps)
+	if failure != nil && s.awaitPrimaries(ctx) == nil { // the next primary has the fence too
+		failure = s.setFence(ctx, s.endpoints(), fenceOpen, gaps)
 	}
-	return nil
+	if len(gaps) > 0 {
+		j.out(CuttingOver).Warn("A replica may have kept the fence. Send it %s.", s.primaries[0].howToOpen())
+	}
+	if failure != nil {
+		return fmt.Errorf("%v\nThe source may still refuse writes (%v). Send each of its servers %s",
+			err, failure, s.primaries[0].howToOpen())
+	}
+	return err
 }
 
-// openSource lifts the fence of the source, after a failover if it has lost a primary. A group's next leader has the
-// fence too.
-func (j *job) openSource(ctx context.Context) error {
-	if err := j.source.awaitPrimaries(ctx); err != nil {
+func (j *job) completeBehindFence(ctx context.Context, complete func() error) error {
+	// The standbys come first, so that a failover cannot open a fence that is being raised.
+	s, gaps := j.source, j.source.lostStandbys()
+	err := s.setFence(ctx, s.found.Standbys, fenceClosing, gaps)
+	if err := cmp.Or(err, j.reportGaps(CuttingOver, gaps)); err != nil {
 		return err
 	}
-	f := &fence{}
-	defer f.close()
-	f.attach(ctx, j.source)
-	return f.set(ctx, fenceOpen)
-}
-
-func (j *job) completeBehind(ctx context.Context, f *fence, complete func() error) error {
 	began := clock.Real.Mono()
-	if err := f.raise(ctx); err != nil {
+	if err := s.setFence(ctx, s.leaders(), fenceClosing, gaps); err != nil {
 		return err
 	}
 	j.say(CuttingOver, "The source now refuses writes.")
 	if err := complete(); err != nil {
 		return err
 	}
-	if err := f.checkRaised(ctx); err != nil {
+	err = deployment.Each(ctx, s.primaries, func(ctx context.Context, _ int, p *server) error {
+		value, err := p.Do(ctx, "CONFIG", "GET", fenceSetting)
+		if err == nil && fenceIn(value.At(1)) != fenceClosing {
+			return fmt.Errorf("somebody changed %s on %s during the cutover", fenceSetting, p.Addr)
+		}
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("%w; the target may lack writes", err)
 	}
 	took := clock.Real.Mono().Sub(began).Round(time.Millisecond / 10)
@@ -173,14 +145,33 @@ func (j *job) completeBehind(ctx context.Context, f *fence, complete func() erro
 	return nil
 }
 
+// foreseeableGaps returns what the facts already show about writes to the source after the cutover.
+func (j *job) foreseeableGaps() verify.Gaps {
+	if !j.stopsWrites() {
+		return verify.Gaps{}
+	}
+	gaps := j.source.lostStandbys()
+	if j.source.any((*serverFacts).lacksConfigFile) {
+		j.source.addRestartGap(gaps, "it has no config file")
+	}
+	if j.swaps && j.source.primaries[0].setting("replica-read-only") == "no" {
+		gaps["writable"] = "The source would take writes as a replica too. Send it CONFIG SET replica-read-only yes."
+	}
+	return gaps
+}
+
 // cutOver says what the cutover does to the source. If that will not follow the target, somebody has to stop the writes
 // to it.
 func (c *checker) cutOver() {
+	c.swaps = c.Method == byReplication
+	if c.options.Confirm != nil {
+		maps.Copy(c.gaps, c.foreseeableGaps())
+	}
 	if c.limitsTarget() {
 		c.warn("So that the data stays small enough for a rollback, the target will neither compress nor offload it, " +
 			"and gets at most the source's maxmemory. --no-way-back does without.")
 	}
-	if c.Method == byReplication {
+	if c.swaps {
 		if c.source.any((*serverFacts).beforeRedis7) {
 			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
 				"Its log will show errors.")
@@ -189,6 +180,12 @@ func (c *checker) cutOver() {
 	}
 
 	c.warn("The source will not receive the writes that follow the cutover. A rollback copies all data back.")
+	if c.target.any(hidesStatistics) {
+		c.warn("The target has no statistics, so writes must stop for a whole comparison of the data.")
+		if !c.options.Selection.IsAll() {
+			c.gaps["evictions"] = "The target does not say whether the copy makes it evict other keys."
+		}
+	}
 	if c.canFence() || c.options.WritersStopped {
 		return
 	}

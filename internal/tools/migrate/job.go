@@ -18,7 +18,12 @@ type job struct {
 	options        Options
 	source, target *side
 
-	accepted    []string // the gaps that have been reported
+	swaps       bool         // the method is byReplication
+	tookOver    bool         // the target has taken over, in this run or an earlier one
+	writers     *writerWatch // nil unless the user has confirmed a cutover that cannot stop the writes
+	accepted    []string     // the accepted gaps that have been reported
+	problems    []string     // the texts of the others
+	warnedOnce  sync.Once    // about a state file
 	lastCutOver cutOverRecord
 }
 
@@ -26,35 +31,16 @@ func newJob(o Options) *job {
 	o.Source.Timeout, o.Target.Timeout = o.Timeout, o.Timeout
 	o.Source.SentinelOption, o.Target.SentinelOption = "--source-sentinel", "--target-sentinel"
 	j := &job{options: o}
-	state := stateDir{dir: o.StateDir, warn: j.stateWarning()}
-	j.source = &side{job: j, role: "source", Side: o.Source, state: state}
-	j.target = &side{job: j, role: "target", Side: o.Target, state: state}
-	j.lastCutOver = state.cutOverBetween(o.Source.Addr, o.Target.Addr)
+	j.source, j.target = newSide(j, "source", o.Source), newSide(j, "target", o.Target)
+	src, dst := o.Source.Addr, o.Target.Addr
+	j.lastCutOver = cutOverRecord{j.stateFile("cut-over", min(src, dst)+" "+max(src, dst)), src, dst}
 	return j
-}
-
-// stateWarning returns a function that reports the first failure of a state file.
-func (j *job) stateWarning() func(error) {
-	var once sync.Once
-	return func(err error) {
-		once.Do(func() {
-			j.say(Checking, "warning: Cannot use the state file, so settings changed by an interrupted "+
-				"run may not be restored (%v).", err)
-		})
-	}
 }
 
 func (j *job) sides() []*side { return []*side{j.source, j.target} }
 
 // find finds the primaries of both sides.
-func (j *job) find(ctx context.Context) error {
-	for _, s := range j.sides() {
-		if err := s.find(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (j *job) find(ctx context.Context) error { return inTurn(ctx, j.source.find, j.target.find) }
 
 // close closes all connections, which a server might do anyway while they idle. The next command opens a new one.
 func (j *job) close() {
@@ -149,13 +135,28 @@ func (j *job) describeGaps(gaps verify.Gaps) (warnings, problems []string) {
 func (j *job) reportGaps(step Step, gaps verify.Gaps) error {
 	warnings, problems := j.describeGaps(gaps)
 	for _, text := range warnings {
-		j.say(step, "warning: %s", text)
+		j.out(step).Warn("%s", text)
 	}
 	for _, text := range problems {
-		j.say(step, "PROBLEM: %s", text)
+		if !slices.Contains(j.problems, text) {
+			j.problems = append(j.problems, text)
+			j.out(step).Problem("%s", text)
+		}
 	}
 	if len(problems) > 0 {
 		return ErrIncomplete
+	}
+	return nil
+}
+
+type task = func(context.Context) error
+
+// inTurn runs tasks until one fails.
+func inTurn(ctx context.Context, tasks ...task) error {
+	for _, t := range tasks {
+		if err := t(ctx); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -4,114 +4,109 @@
 // A run has five steps: check, copy, verify, cut over and drain. Two single servers copy by replication and then swap
 // their roles, if both allow that (replicate.go, failover.go). In all other cases package copier moves the keys
 // (copy.go), and the source is fenced at the cutover (fence.go). The copier reads the source's replication stream
-// (stream.go), or scans the source where that is forbidden (scan.go). What cannot be copied or compared is a "gap", and
-// stops the run unless the user accepts it by name.
+// (stream.go), or scans the source where that is forbidden (scan.go).
+//
+// Success means that the target has all the data, and that the source takes no more writes. Whatever falls short of
+// that is a "gap", and fails the run unless the user accepts it by name.
 //
 // The package is only a client of both sides. Each run asks them how far the last one came, and reads from state files
 // on the local disk only what they cannot tell. The source stays in charge until the cutover succeeds.
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/copier"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // method is a way to move the data.
 type method interface {
-	copy(context.Context) error    // brings the data over and compares it
-	keepUp(context.Context) error  // keeps the copy up to date; it is polled while the user decides
-	cutOver(context.Context) error // puts the target in charge, or leaves the source in charge
-	summary() string               // says how much of the copy has been compared
+	copy(context.Context) error     // brings the data over and compares it
+	keepUp(context.Context) error   // keeps the copy up to date; it is polled while the user decides
+	conclude(context.Context) error // completes the comparison of a run without a cutover
+	cutOver(context.Context) error  // puts the target in charge, or leaves the source in charge
+	stop() error                    // may be repeated; an error explains those of the other methods
+	summary() string                // says how much of the copy has been compared
 }
 
-// Run checks both sides, copies and compares the data, and cuts over once that is confirmed.
-// If it fails or ctx ends, the source is still the primary and accepts writes, unless the error
-// says otherwise. It returns ErrDifferent, ErrIncomplete or ErrDeclined, possibly wrapped, for
-// those outcomes.
+// Run checks both sides, copies and compares the data, and cuts over once that is confirmed. The last line of an error
+// says which side is in charge. The error may wrap ErrDifferent, ErrIncomplete or ErrDeclined.
 func Run(ctx context.Context, o Options) error {
 	j := newJob(o)
 	defer j.close()
-	if err := j.find(ctx); err != nil {
+	if err := j.run(ctx); err != nil {
+		return fmt.Errorf("%w\n%s", err, j.whoIsInCharge(ctx))
+	}
+	return nil
+}
+
+func (j *job) run(ctx context.Context) error {
+	err := inTurn(ctx, j.find, j.source.collectFacts, j.target.collectFacts, j.source.findLostStandbys)
+	if err != nil {
 		return err
 	}
-	for _, s := range j.sides() {
-		if err := s.collectFacts(ctx); err != nil {
-			return err
-		}
-	}
-	if j.hasCutOver() {
-		j.repeatFinish(ctx)
-		return nil
+	src, dst := j.source.primaries[0].info, j.target.primaries[0].info
+	j.tookOver = j.lastCutOver.shows(src, dst)
+	j.swaps = j.source.found.IsSingle() && src.Follows(dst) && !dst.IsReplica()
+	isOpen := func(s *serverFacts) bool { return !isRetired(s) }
+	hasLostAll := j.target.sum(client.Info.Keys) == 0 && j.source.sum(client.Info.Keys) > 0
+	if j.swaps || j.tookOver && !j.source.any(isOpen) && !hasLostAll {
+		return j.repeatFinish(ctx)
 	}
 	if err := j.refuseSecondRun(ctx); err != nil {
 		return err
 	}
 
 	reopened := &fence{}
-	defer reopened.close()
 	report, err := checkAndReport(ctx, j, reopened)
-	if err == nil {
-		err = j.copySetUp(ctx)
+	if err != nil {
+		return errors.Join(err, reopened.restore(ctx))
 	}
-	var summary string
-	if err == nil && !o.CheckOnly {
-		summary, err = j.move(ctx, report)
+	if !j.options.CheckOnly {
+		return j.move(ctx, report, reopened)
 	}
-	hasCutOver := err == nil && !o.CheckOnly && o.Confirm != nil
-	if !hasCutOver {
-		err = errors.Join(err, reopened.restore(ctx))
-	}
-	if report != nil && !o.CheckOnly {
-		j.rewriteUnderSentinel(ctx)
-	}
-	switch {
-	case err != nil:
+	if err := j.copySetUp(ctx); err != nil {
 		return err
-	case o.CheckOnly:
-		j.say(Done, "The checks passed for %v. No data was changed.", j.source.found)
-	case hasCutOver:
-		j.finish(ctx, report, summary)
-	default:
-		j.say(Done, "%s\n%s", j.describeStandstill(report), summary)
 	}
+	j.say(Done, "The checks passed for %v. No data was changed.", j.source.found)
 	return nil
 }
 
-// hasCutOver reports whether an earlier run has put the target in charge.
-func (j *job) hasCutOver() bool {
-	src, dst := j.source.primaries[0].info, j.target.primaries[0].info
-	if j.source.found.IsSingle() && src.Follows(dst) {
-		return !dst.IsReplica()
-	}
-	isOpen := func(s *serverFacts) bool { return s.fenceState() != fenceClosed }
-	return !j.source.any(isOpen) && j.lastCutOver.shows(src, dst)
-}
-
 // repeatFinish does what an earlier run may have left undone after its cutover.
-func (j *job) repeatFinish(ctx context.Context) {
-	o := j.options
-	if !o.CheckOnly {
-		j.restoreSettings(ctx, true)
+func (j *job) repeatFinish(ctx context.Context) error {
+	gaps := j.foreseeableGaps()
+	if !j.tookOver {
+		gaps["unrecorded"] = "The source is a replica of the target, but no cutover between them is on record. " +
+			"Are the URLs in the wrong order?"
 	}
-	// Without the record, the URLs may just be those of a replica and its primary, in the wrong order.
-	isRecorded := j.lastCutOver.shows(j.source.primaries[0].info, j.target.primaries[0].info)
-	if isRecorded && !o.CheckOnly && o.Confirm != nil {
-		j.drain(ctx)
+	if err := j.reportGaps(Checking, gaps); err != nil {
+		return err
 	}
-	j.say(Done, "Nothing to do: %s has already taken over from %s.", o.Target.Addr, o.Source.Addr)
+	j.tookOver = true
+	if !j.options.CheckOnly {
+		j.source.mustSave = true
+		if err := j.finish(ctx, func() {}); err != nil {
+			return err
+		}
+	}
+	j.say(Done, "Nothing to do: %s has already taken over from %s.", j.target.name(), j.source.name())
+	return nil
 }
 
 // refuseSecondRun fails if another run is copying to the target.
 func (j *job) refuseSecondRun(ctx context.Context) error {
 	const grace = 2 * time.Second // for the target to notice that the last run has ended
 	deadline := clock.Real.Mono().Add(grace)
-	return inParallel(j.target.primaries, func(p *server) error {
+	return deployment.Each(ctx, j.target.primaries, func(ctx context.Context, _ int, p *server) error {
 		return remote.Poll(ctx, func() (bool, error) {
 			addr, err := copier.FindRunning(ctx, p.Conn, j.options.Selection)
 			if addr != "" && clock.Real.Mono() > deadline {
@@ -130,6 +125,7 @@ func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, erro
 	if err != nil {
 		return nil, err
 	}
+	report.Source.Sentinel, report.Target.Sentinel = j.source.Sentinel, j.target.Sentinel
 	j.out(Checking).Result("report", report, "%s", report.text())
 	if len(report.Problems) > 0 {
 		return nil, errProblems
@@ -137,35 +133,66 @@ func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, erro
 	return report, nil
 }
 
-// move copies the data, waits for the user's decision, and cuts over. It returns what has been compared.
-func (j *job) move(ctx context.Context, report *Report) (summary string, err error) {
-	defer func() { j.restoreSettings(ctx, err == nil) }()
-	j.lastCutOver.remove() // the target's data is a copy from now on
-	if err := j.prepareTarget(ctx); err != nil {
-		return "", err
+// move takes all steps that change something, and undoes what was only meant for the time of the run.
+func (j *job) move(ctx context.Context, report *Report, reopened *fence) error {
+	j.swaps, j.tookOver = report.Method == byReplication, false
+	m, err := j.prepare(ctx, report)
+	if err == nil {
+		err = j.copyAndCutOver(ctx, m)
+	}
+	if j.tookOver {
+		defer m.stop()
+		var next string
+		if err := j.finish(ctx, func() { next = j.describeFuture(ctx, report) }); err != nil {
+			j.say(CuttingOver, "%s", next)
+			return err
+		}
+		j.say(Done, "%s is the primary. %s\n%s\n%s%s",
+			j.target.name(), j.howToSwitch(), next, m.summary(), j.describeAccepted())
+		return nil
 	}
 
-	var m method
-	if report.Method == byReplication {
-		m = newReplicator(j)
-	} else {
-		c := newLiveCopy(j, report)
-		defer c.stop()
-		m = c
+	if m != nil {
+		err = cmp.Or(m.stop(), err)
 	}
+	err = errors.Join(err, reopened.restore(ctx))
+	gaps := verify.Gaps{}
+	j.source.settle(ctx, true, gaps) // a source that may have become a replica needs its login
+	j.target.settle(ctx, err == nil, gaps)
+	if err := cmp.Or(err, j.reportGaps(Copying, gaps)); err != nil {
+		return err
+	}
+	j.say(Done, "%s\n%s%s", j.describeStandstill(), m.summary(), j.describeAccepted())
+	return nil
+}
+
+func (j *job) prepare(ctx context.Context, report *Report) (method, error) {
+	if err := inTurn(ctx, j.tryToSave, j.copySetUp, j.prepareTarget); err != nil {
+		return nil, err
+	}
+	if j.swaps {
+		return newReplicator(j), nil
+	}
+	return newLiveCopy(j, report), nil
+}
+
+func (j *job) copyAndCutOver(ctx context.Context, m method) error {
+	j.lastCutOver.remove() // the target's data is a copy from now on
 	if err := m.copy(ctx); err != nil {
-		return "", err
+		return err
 	}
-	if j.options.Confirm != nil {
-		if err := awaitConfirmation(ctx, m, j.options.Confirm()); err != nil {
-			return "", err
-		}
-		if err := m.cutOver(ctx); err != nil {
-			return "", err
-		}
-		j.lastCutOver.record(j.source.primaries[0].info, j.target.primaries[0].info)
+	if j.options.Confirm == nil {
+		return m.conclude(ctx)
 	}
-	return m.summary() + j.describeAccepted(), nil
+	if err := awaitConfirmation(ctx, m, j.options.Confirm()); err != nil {
+		return err
+	}
+	if err := m.cutOver(ctx); err != nil {
+		return err
+	}
+	j.tookOver = true
+	j.lastCutOver.record(j.source.primaries[0].info, j.target.primaries[0].info)
+	return nil
 }
 
 // awaitConfirmation keeps the copy up to date until the user answers. It returns ErrDeclined for a no.
@@ -183,70 +210,76 @@ func awaitConfirmation(ctx context.Context, m method, answer <-chan bool) error 
 	})
 }
 
-// restoreSettings ends a run. Its failures do not change who is in charge, so they are warnings.
-func (j *job) restoreSettings(ctx context.Context, succeeded bool) {
-	sourceErr := j.source.restoreSettings(ctx, true) // a source that has become a replica always needs its login
-	targetErr := j.target.restoreSettings(ctx, succeeded)
-	if err := errors.Join(sourceErr, targetErr); err != nil {
-		j.say(Copying, "warning: %v", err)
+// finish makes a cutover last, and sends the clients to the target. It calls whenSaved in between. Whatever fails, the
+// target stays in charge.
+func (j *job) finish(ctx context.Context, whenSaved func()) error {
+	uninterrupted, gaps := context.WithoutCancel(ctx), verify.Gaps{}
+	if !j.swaps && j.canFence() {
+		if err := j.source.setFence(uninterrupted, j.source.endpoints(), fenceClosed, gaps); err != nil {
+			gaps[settingsGap] = fmt.Sprintf("The source may not remember that the cutover has finished (%v).", err)
+		}
 	}
-}
+	if j.writers == nil { // the watch may need a temporary setting
+		j.source.settle(ctx, true, gaps)
+	}
+	j.target.mayHaveSaved = j.target.mayHaveSaved || j.swaps
+	j.target.settle(ctx, true, gaps)
+	whenSaved()
 
-// rewriteUnderSentinel ends a run. A Sentinel runs CONFIG REWRITE in each failover, which may have saved a temporary
-// setting or a fence. A server would get that back at its next start.
-func (j *job) rewriteUnderSentinel(ctx context.Context) {
-	for _, s := range j.sides() {
-		if s.Sentinel == "" {
-			continue
-		}
-		for _, endpoint := range s.endpoints() {
-			conn := s.To(endpoint)
-			_, err := conn.Do(context.WithoutCancel(ctx), "CONFIG", "REWRITE")
-			conn.Close()
-			if err != nil && !remote.Refused(err) { // then the Sentinel cannot have saved anything either
-				j.say(Copying, "warning: Run CONFIG REWRITE on %s (%v).", conn.Addr, err)
-			}
-		}
-	}
-}
-
-// finish does what follows the cutover. None of that can fail the run, because the target is in charge.
-func (j *job) finish(ctx context.Context, report *Report, summary string) {
-	src, dst := j.source.Addr, j.target.Addr
-	var next string
-	switch {
-	case !j.options.Selection.IsAll():
-		next = fmt.Sprintf("%s still has the keys, and still accepts writes to them.", src)
-	case report.Method == byReplication:
-		next = fmt.Sprintf("%s is its replica. Run CONFIG REWRITE on both to keep these roles after a restart.\n"+
-			"%[1]s keeps the new primary's login in %s.", src, loginNames)
-	case j.canFence():
-		next = fmt.Sprintf("%s refuses writes, at least until it restarts, and its data is now stale.", src)
-	default:
-		next = fmt.Sprintf("%s still accepts writes, so keep its writers stopped.", src)
-	}
-	if report.WayBack {
-		next += "\nTo roll back, run this command with the source and the target swapped"
-		sourceLooksLive := report.Method != byReplication && !j.canFence() // it is neither a replica nor fenced
-		if sourceLooksLive {
-			next += ", and with --replace"
-		}
-		next += "." + j.keepWayBack(ctx)
-	}
-	if j.options.Drain > 0 {
-		j.say(CuttingOver, "%s has taken over. Point your applications to it now.", dst)
+	if j.options.Drain > 0 && j.options.Confirm != nil {
+		j.say(CuttingOver, "%s has taken over. %s", j.target.name(), j.howToSwitch())
 		j.drain(ctx)
 	}
-	j.say(Done, "%s is the primary. Point your applications to it now.\n%s\n%s", dst, next, summary)
+	if j.writers != nil {
+		j.writers.finish(ctx, gaps)
+		j.source.settle(ctx, true, gaps)
+	}
+	if err := j.reportGaps(CuttingOver, gaps); err != nil {
+		return remote.Markf(err, "the cutover has happened, but has left a problem")
+	}
+	if j.target.writeState(uninterrupted) != takesWrites ||
+		j.stopsWrites() && j.source.writeState(uninterrupted) == takesWrites {
+		return errors.New("the cutover has happened, but has not lasted")
+	}
+	return nil
+}
+
+func (j *job) howToSwitch() string {
+	if j.target.Sentinel != "" {
+		return "Point your applications to that Sentinel and its peers now."
+	}
+	return "Point your applications to it now."
+}
+
+// describeFuture says what has become of the source, and keeps the way back open.
+func (j *job) describeFuture(ctx context.Context, report *Report) (text string) {
+	src := j.source.name()
+	switch {
+	case !j.options.Selection.IsAll():
+		text = src + " still has the keys, and still accepts writes to them."
+	case j.swaps:
+		text = fmt.Sprintf("%s is its replica, and keeps the new primary's login in %s.", src, loginNames)
+	case j.canFence():
+		text = src + " refuses writes, and its data is now stale."
+	default:
+		text = src + " still accepts writes, so keep its writers stopped."
+	}
+	if !report.WayBack {
+		return text
+	}
+	text += "\nTo roll back, run this command with the source and the target swapped"
+	if !j.stopsWrites() { // the source looks live
+		text += ", and with --replace"
+	}
+	return text + "." + j.keepWayBack(ctx)
 }
 
 // describeStandstill tells the user where things stand after a run without a cutover.
-func (j *job) describeStandstill(report *Report) string {
-	src, dst := j.source.Addr, j.target.Addr
-	if report.Method == byReplication {
+func (j *job) describeStandstill() string {
+	src, dst := j.source.name(), j.target.name()
+	if j.swaps {
 		return fmt.Sprintf("%s is still the primary, and %s follows it. Run again to cut over.\n"+
 			"Until then %[2]s keeps the source's login in %s.", src, dst, loginNames)
 	}
-	return fmt.Sprintf("%s is still the primary, and the copy no longer follows it. "+
-		"Run again with --replace to cut over.", src)
+	return src + " is still the primary, and the copy no longer follows it. Run again with --replace to cut over."
 }

@@ -27,8 +27,9 @@ type rig struct {
 func newRig(t *testing.T, targetSettings ...string) *rig {
 	t.Parallel()
 	r := &rig{t: t, whenAsked: func() bool { return true }}
-	r.from = harness.StartMember(t, harness.Sigrun)
-	r.to = harness.StartMember(t, harness.Sigrun, targetSettings...)
+	kind := harness.Sigrun.With(harness.ReplicationSettings...)
+	r.from = kind.StartWithFile(t, "")
+	r.to = kind.StartWithFile(t, "", targetSettings...)
 	r.Options = Options{
 		Source:   Side{Endpoint: client.Endpoint{Addr: r.from.Addr}},
 		Target:   Side{Endpoint: client.Endpoint{Addr: r.to.Addr}},

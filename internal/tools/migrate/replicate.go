@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
@@ -25,7 +26,8 @@ type replicator struct {
 	*job
 	pair
 	comparison   *comparison
-	failedBefore int64 // the target's failedCommands when the run began
+	failedBefore int64        // the target's failedCommands when the run began
+	stopGuard    func() error // nil without a guard
 }
 
 func newReplicator(j *job) *replicator {
@@ -48,6 +50,9 @@ func (r *replicator) copy(ctx context.Context) error {
 	if err := r.attach(ctx, src, dst); err != nil {
 		return err
 	}
+	if !r.options.accepts(lossGap) {
+		r.startGuard(src)
+	}
 
 	err = r.syncAndCompare(ctx, src, dst)
 	switch {
@@ -65,6 +70,53 @@ func (r *replicator) copy(ctx context.Context) error {
 	}
 	return r.syncAndCompare(ctx, src, dst)
 }
+
+// startGuard detaches the target as soon as the source is gone. If that came back with less data, its replica would
+// delete the rest within a second. So the guard does not poll, but waits for an idle connection to break.
+func (r *replicator) startGuard(src client.Info) {
+	running, cancel := context.WithCancel(context.Background())
+	source, target := r.Source.Clone(), r.Target.Clone()
+	verdict := make(chan error, 1)
+	go func() {
+		defer source.Close()
+		defer target.Close()
+		for {
+			isLast := running.Err() != nil
+			if info, err := source.Info(context.Background(), "server"); err != nil || !sameServer(src, info) {
+				_, err := doWithRetry(running, target, "REPLICAOF", "NO", "ONE")
+				verdict <- cmp.Or(err, errDetached)
+				return
+			}
+			if isLast {
+				verdict <- nil
+				return
+			}
+			_ = source.Exchange(running, func(idle *client.Conn) error {
+				_, err := idle.Receive()
+				return err
+			})
+		}
+	}()
+	r.stopGuard = sync.OnceValue(func() error {
+		cancel()
+		return <-verdict
+	})
+}
+
+var errDetached = errors.New("the target has been detached")
+
+func (r *replicator) stop() error {
+	if r.stopGuard == nil {
+		return nil
+	}
+	err := r.stopGuard()
+	if err == errDetached && !r.tookOver {
+		return r.reportLoss("The source has stopped, and may have lost writes. The target no longer follows it")
+	}
+	return err
+}
+
+func (r *replicator) conclude(ctx context.Context) error { return r.decideBusyKeys(ctx, r.comparison) }
 
 // targetTakesWrites reports whether clients may write to the target although it is a replica.
 func (r *replicator) targetTakesWrites(ctx context.Context) bool {
@@ -254,18 +306,19 @@ func (r *replicator) cutOver(ctx context.Context) error {
 	if n := info.Int(failedCommands) - r.failedBefore; n > 0 {
 		gaps["failed-commands"] = fmt.Sprintf("%d commands of the source have failed on the target; see its log.", n)
 	}
+	if r.to.mayRestartAsReplica() {
+		r.target.mustSave = true
+		r.target.save(ctx, gaps) // any earlier, this would leave a target that the user gives up as a replica
+	}
 	if err := r.reportGaps(CuttingOver, gaps); err != nil {
 		return err
 	}
-	if err := r.decideBusyKeys(ctx, r.comparison); err != nil {
+	// The second of these keeps the pause short.
+	if err := inTurn(ctx, r.conclude, r.keepUp, r.swapRoles); err != nil {
 		return err
 	}
-	if err := r.keepUp(ctx); err != nil { // this keeps the pause short
-		return err
-	}
-	if err := (roleSwap{r.job, r.pair}).run(ctx); err != nil {
-		return err
-	}
+	r.tookOver = true
+	_ = r.stop()
 	r.dropForeignLogin(ctx)
 	return nil
 }
@@ -304,7 +357,7 @@ func (r *replicator) dropForeignLogin(ctx context.Context) {
 
 	permanent := newSettingChanges(r.Target, stateFile{})
 	if err := permanent.set(context.WithoutCancel(ctx), own[user], own[password]); err != nil {
-		r.say(CuttingOver, "warning: The target still has the source's password: %v", err)
+		r.out(CuttingOver).Warn("The target still has the source's password: %v", err)
 		return
 	}
 	r.say(CuttingOver, "Replaced the source's login in the target's masteruser and masterauth with the "+

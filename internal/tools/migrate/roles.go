@@ -1,18 +1,25 @@
 package migrate
 
 import (
+	"context"
+	"fmt"
 	"net"
 	"strconv"
+	"time"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/deployment"
 )
 
 func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"] == b["run_id"] }
 
+func sameHistory(a, b client.Info) bool {
+	return a["master_replid"] != "" && a["master_replid"] == b["master_replid"]
+}
+
 // sameShard reports whether two cluster nodes are a primary and its replica, or two replicas of one primary.
 func sameShard(a, b client.Info) bool {
-	sameHistory := a["master_replid"] == b["master_replid"]
-	return a.InCluster() && b.InCluster() && sameHistory && (a.IsReplica() || b.IsReplica())
+	return a.InCluster() && b.InCluster() && sameHistory(a, b) && (a.IsReplica() || b.IsReplica())
 }
 
 func primaryOf(replica client.Info) string {
@@ -42,9 +49,7 @@ func replicaState(primary client.Info, side Side) string {
 
 // copying reports whether replica has its data from primary, or is just receiving it.
 func copying(primary, replica client.Info) bool {
-	sameHistory := replica["master_replid"] == primary["master_replid"]
-	syncing := replica["master_sync_in_progress"] == "1"
-	return replica.IsReplica() && (sameHistory || syncing)
+	return replica.IsReplica() && (sameHistory(primary, replica) || replica["master_sync_in_progress"] == "1")
 }
 
 // wasPromotedFrom reports whether later was promoted as a replica of earlier, and has had writes since. A promoted
@@ -56,3 +61,49 @@ func wasPromotedFrom(earlier, later client.Info) bool {
 	branchOffset := later.Int("second_repl_offset")
 	return sharesHistory && branchOffset > 0 && later.Offset() >= branchOffset
 }
+
+const takesWrites = "takes writes"
+
+// writeState asks a side what it does with writes now. It returns takesWrites, or another phrase that says why not.
+func (s *side) writeState(ctx context.Context) string {
+	if err := s.find(ctx); err != nil && s.found == nil { // slots may be moving, so the known primaries will do
+		return "cannot be asked"
+	}
+	for _, p := range s.primaries {
+		p.Close()                                            // it may have broken
+		fence, _ := p.Do(ctx, "CONFIG", "GET", fenceSetting) // a server that forbids this has got no fence either
+		switch info, err := p.Info(ctx, "default"); {
+		case err != nil:
+			return "cannot be asked"
+		case failingOver(info):
+			return "is in a failover"
+		case info.IsReplica():
+			return "is a replica of " + primaryOf(info)
+		case info["loading"] == "1", fenceIn(fence.At(1)) != fenceOpen:
+			return "refuses writes"
+		}
+	}
+	return takesWrites
+}
+
+// whoIsInCharge asks both sides after a failure, even if ctx has ended. It returns a sentence without its full stop.
+func (j *job) whoIsInCharge(ctx context.Context) string {
+	const patience = 10 * time.Second
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	defer cancel()
+	var states [2]string
+	_ = deployment.Each(ctx, j.sides(), func(ctx context.Context, i int, s *side) error {
+		states[i] = s.writeState(ctx)
+		return nil
+	})
+	verdict := "Neither side is known to be"
+	if !j.tookOver && states[0] == takesWrites {
+		verdict = "The source is"
+	} else if states[1] == takesWrites && (j.tookOver || j.swaps && j.source.follows(j.target)) {
+		verdict = "The target is"
+	}
+	return fmt.Sprintf("%s in charge: the source %s %s, and the target %s %s",
+		verdict, j.source.name(), states[0], j.target.name(), states[1])
+}
+
+func (s *side) follows(other *side) bool { return s.primaries[0].info.Follows(other.primaries[0].info) }

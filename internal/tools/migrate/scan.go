@@ -16,9 +16,9 @@ const (
 	maxPasses  = 4 // the most passes after writes have stopped
 )
 
-// scanProof is for a copier that has only keyspace events. Those keep the copy fresh, but they can be lost, and some
-// writes have none. So it compares both sides and copies what differs, pass after pass. The proof is a pass that finds
-// nothing to copy after writes have stopped.
+// scanProof compares both sides and copies what differs, pass after pass. The proof is a pass that finds nothing to
+// copy after writes have stopped. It is for a copier that has only keyspace events, which can be lost, and which some
+// writes lack. It is also for a target that does not say what else has changed it.
 type scanProof struct {
 	*liveCopy
 
@@ -26,6 +26,7 @@ type scanProof struct {
 	// until writes have stopped.
 	recopied map[dbKey]verify.Mismatch
 
+	lastPasses int   // how many passes have ended since writes have stopped
 	lastSeen   int64 // the keys that the last pass has compared
 	lastCopied int64 // the keys that the last pass had to copy, and the writes during it
 }
@@ -35,20 +36,30 @@ type dbKey struct {
 	key string
 }
 
-// The last pass finds whatever has changed the target, so there is nothing to prepare or to check.
-func (s *scanProof) prepare(context.Context) error { return nil }
-func (s *scanProof) check(context.Context) error   { return nil }
+// The last pass finds whatever has changed the target, so there is nothing to check.
+func (s *scanProof) check(context.Context) error       { return nil }
+func (s *scanProof) beforeFence(context.Context) error { return nil }
+
+func (s *scanProof) prepare(context.Context) error {
+	s.recopied, s.lastPasses = nil, 0
+	return nil
+}
 
 // compare makes the first passes, while clients still write. It does not demand that both sides become equal.
 func (s *scanProof) compare(ctx context.Context) error {
 	_, err := s.converge(ctx, Copying, copyPasses)
 	if refusal := s.copier.Stats().RuleRefusal; err == nil && refusal != nil {
-		s.say(Copying, "warning: %v", refusal)
+		s.out(Copying).Warn("%v", refusal)
 	}
 	return err
 }
 
-func (s *scanProof) beforeFence(ctx context.Context) error { return s.copier.CatchUp(ctx) }
+func (s *scanProof) conclude(context.Context) error {
+	if s.lastCopied == 0 {
+		return nil
+	}
+	return s.reportBusy(Copying, s.copier.Written())
+}
 
 // behindFence makes the last passes. Now one of them has to find nothing to copy.
 func (s *scanProof) behindFence(ctx context.Context) error {
@@ -56,17 +67,14 @@ func (s *scanProof) behindFence(ctx context.Context) error {
 	equal, err := s.converge(ctx, CuttingOver, maxPasses)
 	if err == nil && !equal {
 		cause := cmp.Or(s.copier.Stats().RuleRefusal, errors.New("a client still writes, or the target evicts keys"))
-		return fmt.Errorf("%w after %d passes: %v", ErrDifferent, maxPasses, cause)
+		return fmt.Errorf("%w after %d passes: %v (%s); --exclude leaves keys out",
+			ErrDifferent, maxPasses, cause, listSome(s.copier.Written()))
 	}
 	return err
 }
 
 func (s *scanProof) summary() string {
-	text := fmt.Sprintf("Compared %d keys %v.", s.lastSeen, s.options.Selection)
-	if s.lastCopied > 0 {
-		text += fmt.Sprintf(" The last pass still had to copy %d, so the copy may be incomplete.", s.lastCopied)
-	}
-	return text
+	return fmt.Sprintf("Compared %d keys %v.", s.lastSeen, s.options.Selection)
 }
 
 // converge repeats the copy until a pass finds nothing to copy, at most passes times.
@@ -88,6 +96,9 @@ func (s *scanProof) pass(ctx context.Context, step Step) (equal bool, err error)
 	if err := s.copier.CatchUp(ctx); err != nil {
 		return false, err
 	}
+	if s.writers == nil {
+		s.copier.Watch() // to name the keys that keep changing
+	}
 	writesBefore := s.copier.Stats().Writes
 	gaps := verify.Gaps{}
 	seen, copied, err := s.copyDifferences(ctx, step, gaps)
@@ -100,7 +111,13 @@ func (s *scanProof) pass(ctx context.Context, step Step) (equal bool, err error)
 
 	followed := s.copier.Stats().Writes - writesBefore
 	s.say(step, "Compared %d keys, copied %d, and followed %d writes.", seen, copied, followed)
-	s.lastSeen, s.lastCopied = seen, copied+followed
+	s.lastSeen, s.lastCopied = seen, copied
+	if s.scans { // an event may stand for others that were lost, but the stream is whole
+		s.lastCopied += followed
+	}
+	if s.recopied != nil {
+		s.lastPasses++
+	}
 	if err := s.reportGaps(step, gaps); err != nil {
 		return false, err
 	}
@@ -117,6 +134,9 @@ func (s *scanProof) copyDifferences(ctx context.Context, step Step, gaps verify.
 			differing, err := s.worthCopying(ctx, p.Pair, db, keys, gaps)
 			if err != nil {
 				return err
+			}
+			if s.writers == nil || s.lastPasses > 0 { // the first pass also finds writes from before the confirmation
+				s.copier.Note(db, differing...)
 			}
 			seen += int64(len(keys))
 			copied += int64(len(differing))

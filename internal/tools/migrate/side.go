@@ -3,11 +3,8 @@ package migrate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"sync"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
@@ -20,14 +17,35 @@ import (
 // side is the source or the target, with its servers as they were last found.
 type side struct {
 	Side
-	job   *job
-	role  string // "source" or "target"
-	state stateDir
+	job  *job
+	role string // "source" or "target"
 
 	found     *deployment.Deployment // nil if the side is one node of a cluster
 	primaries []*server              // as in found
+	known     map[string]bool        // the addresses of all servers that a failover could ever have promoted
 	// changes has the settings that are to be restored, by client.Info.Identity. It includes former primaries.
 	changes map[string]*settingChanges
+
+	mustSave     bool // the servers have a role or a fence that belongs in their config files
+	mayHaveSaved bool // somebody else may have saved a temporary state there, as a Sentinel does in each failover
+}
+
+func newSide(j *job, role string, seed Side) *side {
+	return &side{
+		Side: seed, job: j, role: role, mayHaveSaved: seed.Sentinel != "",
+		known: map[string]bool{}, changes: map[string]*settingChanges{},
+	}
+}
+
+// name returns the address that stands for the side in messages.
+func (s *side) name() string {
+	switch {
+	case s.Sentinel == "":
+		return s.Addr
+	case s.found == nil:
+		return fmt.Sprintf("%q of the Sentinel %s", s.Sentinel, s.Addr)
+	}
+	return fmt.Sprintf("%s (%q of the Sentinel %s)", s.found.Primaries[0].Addr, s.Sentinel, s.Addr)
 }
 
 // server is a primary of a side.
@@ -55,7 +73,10 @@ func (s *side) find(ctx context.Context) error {
 	s.close()
 	s.found, s.primaries = found, nil
 	for _, p := range found.Primaries {
-		s.add(p.Endpoint, p.Slots, p.Info)
+		s.add(p)
+	}
+	for _, endpoint := range s.endpoints() {
+		s.known[endpoint.Addr] = true
 	}
 	return nil
 }
@@ -84,8 +105,8 @@ func (s *side) awaitPrimaries(ctx context.Context) error {
 }
 
 // add adds a primary.
-func (s *side) add(endpoint client.Endpoint, slots *hashslot.SlotSet, info client.Info) {
-	conn := s.To(endpoint)
+func (s *side) add(p *deployment.Primary) {
+	conn := p.Conn
 	search := &definitions.Reader{Conn: conn}
 	if !s.job.options.accepts(definitions.Details) {
 		search.BeforeSnapshot = func() {
@@ -93,15 +114,12 @@ func (s *side) add(endpoint client.Endpoint, slots *hashslot.SlotSet, info clien
 		}
 	}
 
-	id := cmp.Or(info.Identity(), conn.Addr)
-	if s.changes == nil {
-		s.changes = map[string]*settingChanges{}
-	}
+	id := cmp.Or(p.Info.Identity(), conn.Addr)
 	if s.changes[id] == nil {
-		s.changes[id] = newSettingChanges(conn, s.state.file("settings", id))
+		s.changes[id] = newSettingChanges(conn, s.job.stateFile("settings", id))
 	}
 	s.changes[id].conn = conn // a group may have another leader now
-	s.primaries = append(s.primaries, &server{conn, &serverFacts{info: info}, slots, search, s.changes[id]})
+	s.primaries = append(s.primaries, &server{conn, &serverFacts{info: p.Info}, p.Slots, search, s.changes[id]})
 }
 
 func (s *side) close() {
@@ -110,17 +128,22 @@ func (s *side) close() {
 	}
 }
 
-// endpoints returns the primaries, and the replicas that a failover could promote.
-func (s *side) endpoints() (all []client.Endpoint) {
+// leaders returns the endpoints of the primaries.
+func (s *side) leaders() (all []client.Endpoint) {
 	for _, p := range s.primaries {
 		all = append(all, p.Endpoint)
 	}
-	return append(all, s.found.Standbys...)
+	return all
+}
+
+// endpoints returns the primaries, and the replicas that a failover could promote.
+func (s *side) endpoints() []client.Endpoint {
+	return append(s.leaders(), cmp.Or(s.found, &deployment.Deployment{}).Standbys...)
 }
 
 // collectFacts asks each primary all that the checks need to know.
 func (s *side) collectFacts(ctx context.Context) error {
-	return inParallel(s.primaries, func(p *server) error {
+	return deployment.Each(ctx, s.primaries, func(ctx context.Context, _ int, p *server) error {
 		facts, err := collectFacts(ctx, p.Conn)
 		if err == nil {
 			p.serverFacts = facts
@@ -152,21 +175,7 @@ func (s *side) sum(number func(client.Info) int64) (total int64) {
 	return total
 }
 
-// restoreSettings ends a run. With keepLogin, a replica keeps the login that this run has given it.
-func (s *side) restoreSettings(ctx context.Context, keepLogin bool) (err error) {
-	for _, id := range slices.Sorted(maps.Keys(s.changes)) {
-		err = errors.Join(err, s.changes[id].finish(ctx, keepLogin))
-	}
-	return err
-}
-
-// inParallel calls f for all items at once, and returns the first item's error among those that have one.
+// inParallel is deployment.Each for calls that a failure of another must not cancel.
 func inParallel[T any](items []T, f func(T) error) error {
-	failures := make([]error, len(items))
-	var calls sync.WaitGroup
-	for i, item := range items {
-		calls.Go(func() { failures[i] = f(item) })
-	}
-	calls.Wait()
-	return cmp.Or(failures...)
+	return deployment.Each(context.Background(), items, func(_ context.Context, _ int, item T) error { return f(item) })
 }

@@ -1,13 +1,13 @@
 package migrate
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"path/filepath"
-	"strings"
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
@@ -20,19 +20,14 @@ type stateFile struct {
 	warn func(error)
 }
 
-// stateDir is the directory of the state files. The zero value stores nothing.
-type stateDir struct {
-	dir  string
-	warn func(error)
-}
-
-// file returns the state file of a kind for the things with these names.
-func (d stateDir) file(kind string, names ...string) stateFile {
-	if d.dir == "" {
+// stateFile returns the state file of a kind for the thing with that name.
+func (j *job) stateFile(kind, name string) stateFile {
+	if j.options.StateDir == "" {
 		return stateFile{}
 	}
-	name := kind + "-" + fingerprint(strings.Join(names, " ")) + ".json"
-	return stateFile{path: filepath.Join(d.dir, name), warn: d.warn}
+	const warning = "Cannot use the state file, so a later run will not know what this one has changed (%v)."
+	warn := func(err error) { j.warnedOnce.Do(func() { j.out(Checking).Warn(warning, err) }) }
+	return stateFile{filepath.Join(j.options.StateDir, kind+"-"+fingerprint(name)+".json"), warn}
 }
 
 // fingerprint identifies a text without revealing it.
@@ -82,21 +77,24 @@ func (f stateFile) report(err error) {
 
 // cutOverRecord holds the run IDs of the last cutover between two addresses, in either direction. After a copy by SCAN
 // from a source that cannot be fenced, nothing else shows that it happened.
-type cutOverRecord struct{ stateFile }
+type cutOverRecord struct {
+	stateFile
+	source, target string // the addresses
+}
 
 type runIDs struct{ From, To string }
 
-func (d stateDir) cutOverBetween(one, other string) cutOverRecord {
-	return cutOverRecord{d.file("cut-over", min(one, other), max(one, other))}
+// ids returns the run IDs. A service that has none is known only by its address.
+func (f cutOverRecord) ids(src, dst client.Info) runIDs {
+	return runIDs{cmp.Or(src["run_id"], f.source), cmp.Or(dst["run_id"], f.target)}
 }
 
-func (f cutOverRecord) record(src, dst client.Info) {
-	f.write(runIDs{From: src["run_id"], To: dst["run_id"]})
-}
+func (f cutOverRecord) record(src, dst client.Info) { f.write(f.ids(src, dst)) }
 
 // shows reports whether dst has taken over from src. One of them may have restarted since.
 func (f cutOverRecord) shows(src, dst client.Info) bool {
-	var last *runIDs
+	var last runIDs
 	f.read(&last)
-	return last != nil && (last.From == src["run_id"] || last.To == dst["run_id"])
+	now := f.ids(src, dst)
+	return last.From == now.From || last.To == now.To
 }

@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/copier"
-	"sigrun/internal/tools/shared/report"
 )
 
 // streamProof is for a copier that reads the replication stream. That misses no write, so one comparison is enough as
@@ -17,7 +15,7 @@ import (
 type streamProof struct {
 	*liveCopy
 	comparison *comparison
-	guards     []writeGuard // one for each primary of the target; none with a selection
+	guards     map[string]*writeGuard // by the address of a primary of the target; none with a selection
 }
 
 // errCompareAgain interrupts the copy, because the last comparison proves nothing any more.
@@ -29,33 +27,51 @@ func (s *streamProof) prepare(ctx context.Context) error {
 	if !s.options.Selection.IsAll() { // other applications may use the target
 		return nil
 	}
-	guards := make([]writeGuard, len(s.target.primaries))
-	for i, p := range s.target.primaries {
-		if i < len(s.guards) {
-			guards[i] = s.guards[i]
-		}
-		if err := guards[i].restart(ctx, p, s.sentTo(i)); err != nil {
+	guards := map[string]*writeGuard{}
+	for _, p := range s.target.primaries {
+		info, err := p.Info(ctx, "everything")
+		if err != nil {
 			return err
+		}
+		guards[p.Addr] = newWriteGuard(info)
+		if old := s.guards[p.Addr]; old != nil && old.canTell(info) {
+			if err := s.refuseForeignWrite(p, info); err != nil {
+				return err
+			}
+			guards[p.Addr].baseline = s.copier.Sent(p.Addr) // the server may not have run all of these yet
+			for name, count := range old.baseline {
+				guards[p.Addr].baseline[name] += count
+			}
 		}
 	}
 	s.guards = guards
 	return nil
 }
 
-func (s *streamProof) sentTo(primary int) func() commandCounts {
-	return func() commandCounts { return s.copier.Sent(primary) }
+func (s *streamProof) refuseForeignWrite(p *server, info client.Info) error {
+	if name := s.guards[p.Addr].foreignWrite(info, s.copier.Sent(p.Addr)); name != "" {
+		return fmt.Errorf("a client has sent %s to %s, and that command can write; "+
+			"keep applications off the target until the cutover", name, p.Addr)
+	}
+	return nil
 }
 
 // check fails if anything but the copier can have changed the target.
 func (s *streamProof) check(ctx context.Context) error {
-	for i := range s.guards {
-		if err := s.guards[i].check(ctx, s.target.primaries[i], s.sentTo(i)); err != nil {
-			return err
+	for i, p := range s.target.primaries {
+		if guard, info := s.guards[p.Addr], s.target.found.Primaries[i].Info; guard != nil {
+			if !guard.canTell(info) {
+				return fmt.Errorf("%w, because the statistics of %s no longer show who writes", errCompareAgain, p.Addr)
+			}
+			if err := s.refuseForeignWrite(p, info); err != nil {
+				return err
+			}
 		}
-	}
-	for _, p := range s.target.primaries {
-		if err := s.checkImportMode(ctx, p); err != nil {
-			return err
+		if s.replays {
+			mode, err := p.Do(ctx, "CONFIG", "GET", importMode)
+			if mode.At(1).Text != "yes" {
+				return cmp.Or(err, fmt.Errorf("%w, because %s has left %s", copier.ErrStartOver, p.Addr, importMode))
+			}
 		}
 	}
 	if s.indexChanged {
@@ -64,25 +80,7 @@ func (s *streamProof) check(ctx context.Context) error {
 	return nil
 }
 
-func (s *streamProof) checkImportMode(ctx context.Context, p *server) error {
-	if !s.replays {
-		return nil
-	}
-	mode, err := p.Do(ctx, "CONFIG", "GET", importMode)
-	if err == nil && mode.At(1).Text != "yes" {
-		return fmt.Errorf("%w, because %s has left %s", copier.ErrStartOver, p.Addr, importMode)
-	}
-	return err
-}
-
 func (s *streamProof) compare(ctx context.Context) (err error) {
-	s.say(Copying, "Copying the snapshots of %s.", describePrimaries(s.source))
-	began := clock.Real.Mono()
-	if err := s.awaitData(ctx); err != nil {
-		return err
-	}
-	took := clock.Real.Mono().Sub(began).Round(time.Millisecond)
-	s.say(Copying, "The target has the data after %v, and follows new writes.", took)
 	if _, err := s.copyDefinitions(ctx, Copying); err != nil {
 		return err
 	}
@@ -109,22 +107,9 @@ func (s *streamProof) compare(ctx context.Context) (err error) {
 	return err
 }
 
-// awaitData waits until the copier has caught up, and shows its progress.
-func (s *streamProof) awaitData(ctx context.Context) error {
-	total := s.source.sum(s.options.Selection.MaxKeys)
-	copied := func() report.Progress {
-		stats := s.copier.Stats()
-		return report.Progress{Keys: stats.Keys, TotalKeys: total, Bytes: stats.Bytes}
-	}
-	return s.meter(Copying).Watch(copied, func() error { return s.copier.CatchUp(ctx) })
-}
+func (s *streamProof) conclude(ctx context.Context) error { return s.decideBusyKeys(ctx, s.comparison) }
 
-func (s *streamProof) beforeFence(ctx context.Context) error {
-	if err := s.decideBusyKeys(ctx, s.comparison); err != nil {
-		return err
-	}
-	return s.copier.CatchUp(ctx) // this keeps the pause short
-}
+func (s *streamProof) beforeFence(ctx context.Context) error { return s.conclude(ctx) }
 
 func (s *streamProof) behindFence(ctx context.Context) error { return s.copier.CatchUp(ctx) }
 

@@ -1,9 +1,7 @@
 package migrate
 
 import (
-	"context"
 	"fmt"
-	"maps"
 	"strings"
 
 	"sigrun/internal/command"
@@ -15,92 +13,79 @@ import (
 // commandCounts has numbers of calls by the command's name in lower case.
 type commandCounts = map[string]int64
 
-// writeGuard notices when a client writes to a primary of the target. It compares the server's commandstats with what
-// the copier has sent. Its methods take a function that returns those counts since the copier's last start.
+// writeGuard notices when a client writes to a primary. It compares the server's commandstats with what the copier has
+// sent. Its methods take all sections of the server's INFO.
 type writeGuard struct {
-	incarnation string        // changes when the server has restarted, or has been a replica meanwhile
+	incarnation string
 	baseline    commandCounts // the most writes that the server can have counted at the copier's last start
 	lastCalls   commandCounts // of all commands, at the last check
 }
 
+func newWriteGuard(info client.Info) *writeGuard {
+	calls := remote.Calls(info)
+	return &writeGuard{incarnationOf(info), writesIn(calls), calls}
+}
+
+// incarnationOf returns a text that changes when a server has counted writes that came from no client, because it has
+// been a replica or has moved slots. It also changes with a restart.
 func incarnationOf(info client.Info) string {
-	return info["run_id"] + info["master_replid"] + info["quorum_term"]
+	calls := remote.Calls(info)
+	text := fmt.Sprint(calls["cluster|setslot"], calls["cluster|syncslots"], calls["cluster|migration"])
+	for _, field := range []string{
+		"run_id", "master_replid", "quorum_term",
+		"shard_open_move", "shard_moves_received", "shard_moves_released", "shard_moves_cancelled",
+	} {
+		text += " " + info[field]
+	}
+	return text
 }
 
-// restart sets the baseline for the next start of the copier. It fails if a client has written since the last start.
-func (g *writeGuard) restart(ctx context.Context, p *server, sent func() commandCounts) error {
-	calls, err := readCalls(ctx, p)
-	if err != nil {
-		return err
-	}
-	next := writeGuard{incarnation: incarnationOf(p.info), baseline: writesIn(calls), lastCalls: calls}
-	if g.incarnation == next.incarnation && !g.wasReset(calls) {
-		// The server may not have run all commands yet that the copier has sent.
-		if next.baseline, err = g.checkWrites(p, calls, sent()); err != nil {
-			return err
-		}
-	}
-	*g = next
-	return nil
+// hidesStatistics reports whether a server leaves out what would show its evictions, or the writes of its clients.
+func hidesStatistics(s *serverFacts) bool {
+	return s.info["evicted_keys"] == "" || len(remote.Calls(s.info)) == 0
 }
 
-// check fails if a client has written, and returns errCompareAgain if the server can no longer tell.
-func (g *writeGuard) check(ctx context.Context, p *server, sent func() commandCounts) error {
-	calls, err := readCalls(ctx, p)
-	if err != nil {
-		return err
-	}
-	if g.wasReset(calls) {
-		return fmt.Errorf("%w, because the statistics of %s have been reset", errCompareAgain, p.Addr)
-	}
-	g.lastCalls = calls
-	_, err = g.checkWrites(p, calls, sent()) // read second, so that it includes all that the server has counted
-	return err
-}
-
-// wasReset reports whether any count has fallen. After CONFIG RESETSTAT some always have, because the tool sends
-// several commands only when a copy begins.
-func (g *writeGuard) wasReset(calls commandCounts) bool {
+// canTell reports whether the counts still mean something. After CONFIG RESETSTAT some always have fallen, because the
+// tool sends several commands only when a copy begins.
+func (g *writeGuard) canTell(info client.Info) bool {
+	calls := remote.Calls(info)
 	for name, before := range g.lastCalls {
 		if calls[name] < before {
-			return true
+			return false
 		}
 	}
-	return false
+	g.lastCalls = calls
+	return g.incarnation == incarnationOf(info)
 }
 
-// checkWrites fails if the server has run more writes than the copier has sent. It returns how many of each the
-// server may have run.
-func (g *writeGuard) checkWrites(p *server, calls, sent commandCounts) (allowed commandCounts, err error) {
-	allowed = maps.Clone(sent)
-	for name, count := range g.baseline {
-		allowed[name] += count
-	}
-	for name, count := range writesIn(calls) {
-		if count > allowed[name] {
-			return nil, fmt.Errorf("a client has sent %s to %s, and that command can write; "+
-				"keep applications off the target until the cutover", strings.ToUpper(name), p.Addr)
+// foreignWrite returns a write command that the server has run more often than the copier has sent it, or "". sent must
+// be read after info, so that it includes all that the server has counted.
+func (g *writeGuard) foreignWrite(info client.Info, sent commandCounts) string {
+	for name, count := range writesIn(remote.Calls(info)) {
+		if count > g.baseline[name]+sent[name] {
+			return strings.ToUpper(name)
 		}
 	}
-	return allowed, nil
-}
-
-func readCalls(ctx context.Context, p *server) (commandCounts, error) {
-	info, err := p.Info(ctx, "commandstats")
-	return remote.Calls(info), err
+	return ""
 }
 
 // writesIn returns the calls of the commands that write keys. It counts a subcommand under the name of its container.
 func writesIn(calls commandCounts) commandCounts {
 	writes := commandCounts{}
 	for name, count := range calls {
-		container, subcommand, _ := strings.Cut(name, "|")
-		spec := command.Select(builtin.CommandsByName()[container], [][]byte{[]byte(container), []byte(subcommand)})
+		container, spec := specOf(name)
 		if spec != nil && spec.Is(command.Write) && !changesDefinitions(container, spec) {
 			writes[container] += count
 		}
 	}
 	return writes
+}
+
+// specOf looks up a name such as "xgroup|create". spec is nil if Sigrun lacks the command.
+func specOf(name string) (container string, spec *command.Spec) {
+	container, subcommand, _ := strings.Cut(name, "|")
+	argv := [][]byte{[]byte(container), []byte(subcommand)}
+	return container, command.Select(builtin.CommandsByName()[container], argv)
 }
 
 // changesDefinitions reports whether a write command is about what copyDefinitions compares and mends.

@@ -48,7 +48,7 @@ func TestControlLosesWrites(t *testing.T) {
 	from, to := peer(t), sigrun(t)
 	w, m := write(t, from, "n"), between(t, from, to)
 	do(t, from, "ACL SETUSER default -config|set")
-	m.NoWayBack, m.WritersStopped = true, true
+	m.NoWayBack, m.WritersStopped, m.Accept = true, true, []string{"late-writes", "writers"}
 	m.succeeds(t)
 	w.advance(t)
 	if w.lost(to) <= 0 {
@@ -176,8 +176,8 @@ func TestUnreachableSource(t *testing.T) {
 		do(t, to, "REPLICAOF NO ONE")
 		m.Timeout *= 2
 		err := migrate.Run(t.Context(), m.Options)
-		reason := fmt.Sprint(err)
-		return strings.Contains(reason, "cannot copy the source") && !strings.Contains(reason, "\n")
+		reason, rest, _ := strings.Cut(fmt.Sprint(err), "\n")
+		return strings.Contains(reason, "cannot copy the source") && strings.HasPrefix(rest, sourceInCharge)
 	})
 	inCharge(t, to)
 }

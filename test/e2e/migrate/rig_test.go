@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 
 func start(t *testing.T, k harness.Kind, settings ...string) *harness.Node {
 	t.Helper()
-	n := k.With("repl-diskless-sync-delay 0").Start(t, settings...)
+	n := k.With("repl-diskless-sync-delay 0").StartWithFile(t, "", settings...)
 	n.Reconnects = true
 	return n
 }
@@ -99,6 +99,9 @@ func between(t *testing.T, source, target *harness.Node) *migration {
 	m := &migration{onAsk: func() {}, onEvent: func(string) {}}
 	m.Options = migrate.Options{Source: side(source), Target: side(target), Timeout: waitLimit, MaxPause: waitLimit}
 	m.StateDir = t.TempDir()
+	if source.Kind.Command != nil && source.ConfigFile == "" { // a node of a cluster
+		m.Accept = []string{"restart"}
+	}
 	m.log = t.Output()
 	m.Accept = append(m.Accept, "access,persistence,replicas,hidden-settings") // see protection_test.go
 	m.Out = report.New(m, m)

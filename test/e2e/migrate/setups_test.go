@@ -191,6 +191,9 @@ const (
 	behindTheFence = "The source now refuses writes"
 )
 
+// unconfirmedWrites is the gap of a failover under load: the copy may have writes that no replica has confirmed.
+const unconfirmedWrites = "lost-writes"
+
 func startOldCluster(t *testing.T) *harness.Cluster {
 	return harness.StartCluster(t, 3, slices.Repeat([]harness.Kind{harness.Valkey.OrSigrun()}, 6)...)
 }
@@ -237,6 +240,7 @@ func TestInteropClusterToShardsAndBack(t *testing.T) {
 
 	stop := app.writeTo(old.Nodes, 1)
 	m := between(t, old.Nodes[0], shards.Groups[0].Members[0].Public)
+	m.Accept = append(m.Accept, unconfirmedWrites)
 	m.once(t, map[string]func(){
 		whileCopying:   func() { killPrimary(old, 0) }, // the node in the URL
 		whileComparing: func() { restartLeader(t, shards.Groups[1]) },
@@ -279,12 +283,12 @@ func TestInteropSentinelToGroupAndBack(t *testing.T) {
 	old, g := harness.StartSentinelGroup(t, kinds, kinds[:1]), group(t)
 	sentinel := old.Sentinels[0]
 	keys, app := populate(old.Servers[:1]), newLedger(t)
-	between(t, sentinel.Node, g.Members[0].Public).fails(t, "as in --source-sentinel main")
+	between(t, sentinel.Node, g.Members[0].Public).fails(t, "with --source-sentinel main")
 	between(t, old.Servers[0], g.Members[0].Public).fails(t, "Sentinel watches the source")
 
 	stop := app.writeTo(old.Servers, 1)
 	m := between(t, sentinel.Node, g.Leader().Public)
-	m.Source.Sentinel = harness.MonitoredName
+	m.Source.Sentinel, m.Accept = harness.MonitoredName, append(m.Accept, unconfirmedWrites)
 	m.once(t, map[string]func(){
 		whileCopying: func() { restartLeader(t, g) },
 		whileComparing: func() {
@@ -321,7 +325,7 @@ func TestInteropClusterToSingle(t *testing.T) {
 			keys, app := populate(old.Primaries()), newLedger(t)
 			stop := app.writeTo(old.Nodes, 1)
 			m := between(t, old.Replica(0), single)
-			m.Scan = method == "scan"
+			m.Scan, m.Accept = method == "scan", append(m.Accept, unconfirmedWrites)
 			m.onAsk = func() {
 				single.Kill()
 				single.Restart() // without its data
@@ -344,7 +348,7 @@ func TestLedgerControl(t *testing.T) {
 	stop := app.writeTo([]*harness.Node{from}, 0)
 	do(t, from, "ACL SETUSER default -config|set")
 	m := between(t, from, to)
-	m.WritersStopped = true
+	m.WritersStopped, m.Accept = true, []string{"late-writes", "writers"}
 	m.succeeds(t)
 	app.advance()
 	stop()
@@ -397,7 +401,7 @@ func restartSource(t *testing.T, hasStaleFile bool) {
 		from.Kill()
 		from.Restart()
 	}
-	m.fails(t, "seems to have restarted without its data")
+	m.fails(t, "--accept \"lost-writes\"")
 	to.Expect("$1\r\nv", "GET", "k")
 	contains(t, do(t, to, "CONFIG GET import-mode").String(), "no")
 }
@@ -526,7 +530,9 @@ func TestReplicaOfTheSourceDiesBehindTheFence(t *testing.T) {
 	old, to := harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun), sigrun(t)
 	m := between(t, old.Nodes[0], to)
 	m.once(t, map[string]func(){behindTheFence: old.Replica(0).Kill})
-	m.succeeds(t)
+	gap := "standby:" + old.Replica(0).Addr
+	contains(t, m.endsWith(t, t.Context(), targetInCharge), gap)
+	m.Accept = append(m.Accept, gap)
 
 	do(t, to, "SET k v")
 	m.Replace = true
@@ -609,7 +615,7 @@ func TestSilentReplicaOfTheTargetIsNotAskedBehindTheFence(t *testing.T) {
 	t.Parallel()
 	from, to := sigrun(t), harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun)
 	m := between(t, from, to.Nodes[0])
-	m.onAsk = to.Replica(0).Kill
+	m.onAsk, m.Accept = to.Replica(0).Kill, append(m.Accept, "standby:"+to.Replica(0).Addr)
 	m.succeeds(t)
 	const warning = "a replica of the target, does not answer"
 	before, behind, _ := strings.Cut(m.output.String(), behindTheFence)

@@ -1,6 +1,7 @@
 package copier
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -22,15 +23,15 @@ type activity struct {
 
 // renewActivities begins an activity for each primary of the target.
 func (c *Copier) renewActivities(targets []*deployment.Primary) {
-	var activities []*activity
+	activities := map[string]*activity{}
 	for _, primary := range targets {
 		a := &activity{runID: primary.Info["run_id"], sent: map[string]int64{}}
 		for _, old := range c.activities {
-			if old.runID == a.runID {
+			if old.runID == a.runID && a.runID != "" { // in another process, the IDs would be those of other clients
 				a.earlier = slices.Concat(old.earlier, old.clients)
 			}
 		}
-		activities = append(activities, a)
+		activities[primary.Addr] = a
 	}
 	c.activities = activities
 }
@@ -62,9 +63,9 @@ func (a *activity) count(commands []remote.Command) {
 }
 
 // Sent returns how many commands of each name the copier has sent to a primary of the target since Start. The names are
-// in lower case. target is an index of its Primaries.
-func (c *Copier) Sent(target int) map[string]int64 {
-	a := c.activities[target]
+// in lower case.
+func (c *Copier) Sent(addr string) map[string]int64 {
+	a := cmp.Or(c.activities[addr], &activity{})
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	sent := map[string]int64{}

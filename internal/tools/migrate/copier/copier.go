@@ -54,7 +54,7 @@ type Copier struct {
 	options    Options
 	workers    []*worker
 	targets    []*deployment.Primary
-	activities []*activity // one for each of targets
+	activities map[string]*activity // by the address of a target
 
 	ctx     context.Context // ends with the first failure
 	stop    context.CancelCauseFunc
@@ -62,6 +62,7 @@ type Copier struct {
 
 	keys, bytes, writes atomic.Int64 // see Stats
 	ruleRefusal         atomic.Pointer[error]
+	watch               watch
 }
 
 // New returns a copier for a target that has none of the selected keys.
@@ -103,9 +104,30 @@ func (c *Copier) Distrust(slots *hashslot.SlotSet) {
 // keptWrites reports whether the targets of a source still have all writes that they have acknowledged.
 func keptWrites(before, now []*deployment.Primary, source *deployment.Primary) bool {
 	return slices.EqualFunc(before, now, func(was, is *deployment.Primary) bool {
-		isReplaced := was.Info.Identity() != is.Info.Identity()
-		return *was.Slots == *is.Slots && !(isReplaced && is.Slots.Overlaps(source.Slots))
+		return *was.Slots == *is.Slots && (isSame(was, is) || !is.Slots.Overlaps(source.Slots))
 	})
+}
+
+// isSame reports whether a primary is known to have kept its acknowledged writes.
+func isSame(was, is *deployment.Primary) bool {
+	return was.Info.Identity() != "" && was.Info.Identity() == is.Info.Identity()
+}
+
+// FindLoss returns the address of a primary of the source whose history does not lead to all writes that the targets
+// have, or "". The next Start would delete those writes. The copier must be stopped.
+func (c *Copier) FindLoss(source *deployment.Deployment) string {
+	for _, w := range c.workers {
+		for _, p := range source.Primaries {
+			isKnown := slices.ContainsFunc(c.workers, func(other *worker) bool { return isSame(other.source, p) })
+			// After a promotion or a restart, the second ID is the old one, with the offset at which the two part.
+			hasAll := w.reached.ID != "" && p.Info["master_replid2"] == w.reached.ID &&
+				p.Info.Int("second_repl_offset") > w.reached.Offset
+			if w.hasWritten && !isKnown && !hasAll && p.Slots.Overlaps(w.source.Slots) {
+				return p.Addr
+			}
+		}
+	}
+	return ""
 }
 
 var errStopped = errors.New("the copy has been stopped")
@@ -141,14 +163,18 @@ func (c *Copier) Stats() Stats {
 
 // CatchUp returns when the targets have all writes that the sources have acknowledged before the call.
 func (c *Copier) CatchUp(ctx context.Context) error {
+	return c.askAll(ctx, func(w *worker, ctx context.Context) error {
+		if err := w.readToEnd(ctx); err != nil {
+			return err
+		}
+		return w.refreshAll(ctx)
+	})
+}
+
+func (c *Copier) askAll(ctx context.Context, run func(*worker, context.Context) error) error {
 	var results []<-chan error
 	for _, w := range c.workers {
-		results = append(results, w.ask(func(ctx context.Context) error {
-			if err := w.readToEnd(ctx); err != nil {
-				return err
-			}
-			return w.refreshAll(ctx)
-		}))
+		results = append(results, w.ask(func(ctx context.Context) error { return run(w, ctx) }))
 	}
 	return c.await(ctx, results...)
 }

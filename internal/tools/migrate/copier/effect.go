@@ -116,6 +116,9 @@ func (w *worker) apply(ctx context.Context, b batch) error {
 			return err
 		}
 	}
+	if err := w.noteWrites(ctx, b.effects); err != nil {
+		return err
+	}
 	for _, e := range b.effects {
 		w.handle(e)
 	}
@@ -150,7 +153,7 @@ func (w *worker) findKeys(ctx context.Context, e *effect) error {
 
 	// A primary deletes the keys of slots that it has given away. Any other write there means that slots are moving.
 	isForeign := func(k dbKey) bool { return !w.source.Slots.Has(slotOf(k.key)) }
-	if slices.ContainsFunc(e.keys, isForeign) && !e.is("DEL") && !e.is("UNLINK") {
+	if slices.ContainsFunc(e.keys, isForeign) && !e.is("DEL", "UNLINK") {
 		w.position = position{}
 		return fmt.Errorf("%w, because slots have moved to %s", ErrStartOver, w.conn.Addr)
 	}
@@ -164,8 +167,9 @@ func (w *worker) findKeys(ctx context.Context, e *effect) error {
 	return nil
 }
 
-func (e *effect) is(name string) bool {
-	return len(e.command) > 0 && strings.EqualFold(e.command[0], name)
+// is reports whether the effect's command has one of the names.
+func (e *effect) is(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(e.command[0], name) })
 }
 
 // mayChangeSelection reports whether an effect without keys may change selected ones.
@@ -179,7 +183,8 @@ func (w *worker) handle(e *effect) {
 		return
 	}
 	w.writes.Add(1)
-	if !w.options.Replay || e.action != replayIfSafe || w.isStale(e) {
+	w.reached.Offset = max(w.reached.Offset, e.offset)
+	if !w.options.Replay || w.isHeld || e.action != replayIfSafe || w.isStale(e) {
 		w.markStale(e)
 		return
 	}

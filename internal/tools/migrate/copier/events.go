@@ -17,6 +17,7 @@ type eventFeed struct {
 	conn         *client.Conn
 	addr         string
 	pings, pongs int64
+	lapsed       dbKey // the hash whose fields have expired in the last event
 }
 
 const (
@@ -58,8 +59,8 @@ func (f *eventFeed) next() (b batch, err error) {
 		}
 		if reply.At(0).Text != "pmessage" {
 			f.pongs++
-		} else if written, ok := parseWrite(reply); ok {
-			b.effects = append(b.effects, &effect{action: refreshKeys, keys: []dbKey{written}})
+		} else if e, ok := f.parseWrite(reply); ok {
+			b.effects = append(b.effects, e)
 		}
 	}
 	b.end.Offset = f.pongs
@@ -69,12 +70,19 @@ func (f *eventFeed) next() (b batch, err error) {
 // ignoredEvents are not caused by writes: the target expires keys by itself, and our own reads cause misses.
 var ignoredEvents = []string{"expired", "hexpired", "keymiss"}
 
-// parseWrite returns the key that a keyspace event says was written. The channel is __keyevent@DB__:EVENT.
-func parseWrite(pmessage client.Reply) (written dbKey, ok bool) {
-	channel, key := pmessage.At(2).Text, pmessage.At(3).Text
+// parseWrite returns the write behind a message on __keyevent@DB__:EVENT. The event stands for the command.
+func (f *eventFeed) parseWrite(pmessage client.Reply) (e *effect, ok bool) {
+	channel, name := pmessage.At(2).Text, pmessage.At(3).Text
 	number, event, _ := strings.Cut(strings.TrimPrefix(channel, eventPrefix), "__:")
 	db, err := strconv.Atoi(number)
-	return dbKey{db, key}, err == nil && !slices.Contains(ignoredEvents, event)
+	key := dbKey{db, name}
+	endsLapse := event == "del" && key == f.lapsed
+	f.lapsed = dbKey{}
+	if event == "hexpired" {
+		f.lapsed = key
+	}
+	e = &effect{action: refreshKeys, keys: []dbKey{key}, command: remote.Command{event}}
+	return e, err == nil && !endsLapse && !slices.Contains(ignoredEvents, event)
 }
 
 func (f *eventFeed) end(context.Context, *remote.Conn) (int64, error) {

@@ -14,6 +14,9 @@ import (
 
 // refreshAll refreshes the keys that are stale now.
 func (w *worker) refreshAll(ctx context.Context) error {
+	if w.isHeld {
+		return nil
+	}
 	for db, keys := range w.stale {
 		if err := w.refresh(ctx, db, slices.Collect(maps.Keys(keys))); err != nil {
 			return err
@@ -94,10 +97,8 @@ func (w *worker) dump(ctx context.Context, db int, keys []string) ([]dataset.Val
 	if err != nil {
 		return nil, err
 	}
-	if !w.options.Events { // without replay, an upper bound for the offset will do
-		if err := w.noteAhead(db, keys, replies[len(replies)-1]); err != nil {
-			return nil, err
-		}
+	if err := w.noteAhead(db, keys, replies[len(replies)-1]); err != nil { // without replay, an upper bound will do
+		return nil, err
 	}
 	return dumper.Parse(w.conn, keys, replies)
 }
@@ -141,6 +142,10 @@ func (w *worker) dumpAtOffsets(
 // noteAhead records the offset, from a reply to askOffset, at which keys have been read.
 func (w *worker) noteAhead(db int, keys []string, reply client.Reply) error {
 	offset, err := parseOffset(reply, w.conn)
+	w.hasWritten, w.reached.Offset = true, max(w.reached.Offset, offset)
+	if w.options.Events { // a managed service may refuse the question
+		return nil
+	}
 	if err != nil || offset <= w.position.Offset {
 		return err
 	}

@@ -36,6 +36,7 @@ func (w *worker) openStream(ctx context.Context, load func(file io.Reader) error
 		return nil, err
 	}
 	w.position.ID, w.position.Offset = stream.ID, stream.Offset()
+	w.reached = w.position
 	return newStreamFeed(stream, w.position), nil
 }
 

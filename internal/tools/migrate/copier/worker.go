@@ -28,6 +28,7 @@ type worker struct {
 
 	// These outlast a failure.
 	position   position // after the last effect that has been handled
+	reached    position // after the latest write that the targets may have
 	hasWritten bool     // the targets may have keys of this source
 	loaded     int64    // this worker's part of Stats.Keys
 	stale      keySet   // the keys whose value on the target may be wrong
@@ -41,6 +42,7 @@ type worker struct {
 	feed     feed
 	batches  chan batch
 	requests chan request
+	isHeld   bool // see Hold
 }
 
 type dbKey struct {
@@ -56,13 +58,14 @@ type request struct {
 
 // connect gives the worker its servers. The connections open on their first use.
 func (w *worker) connect(source *deployment.Primary, targets []*deployment.Primary) {
-	w.source = source
+	w.source, w.isHeld = source, false
+	w.reached = position{ID: source.Info["master_replid"], Offset: source.Info.Offset()}
 	w.conn = source.Clone()
 	w.requests = make(chan request)
 	w.targets = nil
-	for i, primary := range targets {
+	for _, primary := range targets {
 		if primary.Slots.Overlaps(source.Slots) {
-			w.targets = append(w.targets, newTarget(w, primary, w.activities[i]))
+			w.targets = append(w.targets, newTarget(w, primary, w.activities[primary.Addr]))
 		}
 	}
 }

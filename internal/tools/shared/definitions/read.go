@@ -57,6 +57,9 @@ func (r *Reader) Read(ctx context.Context) (*Set, error) {
 		return outline, err
 	}
 	calls, err := r.changingCalls(ctx)
+	if remote.Refused(err) { // nothing would show a dictionary, or a change after a snapshot
+		return r.withoutDetails(outline, err), nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +137,7 @@ func load(file io.Reader) (*Set, error) {
 
 // definitionSink collects the search definitions in an RDB file and skips the rest.
 type definitionSink struct {
+	rdb.Discard
 	db    int
 	found search.Definitions
 }
@@ -143,20 +147,6 @@ func (s *definitionSink) SelectDB(db int) error {
 	s.db = db
 	return nil
 }
-
-// ResizeDB implements rdb.Sink.
-func (*definitionSink) ResizeDB(_, _ uint64) error { return nil }
-
-// Aux implements rdb.Sink.
-func (*definitionSink) Aux(_, _ []byte) error { return nil }
-
-// Key implements rdb.Sink.
-func (*definitionSink) Key(_ []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
-	return rdb.Skip(r, typ)
-}
-
-// Function implements rdb.FunctionSink.
-func (*definitionSink) Function([]byte) error { return nil }
 
 // ModuleAux implements rdb.ModuleAuxSink.
 func (s *definitionSink) ModuleAux(r *rdb.ModuleReader, when rdb.ModuleWhen) error {

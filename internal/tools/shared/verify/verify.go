@@ -10,6 +10,7 @@ package verify
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -38,17 +39,21 @@ type Result struct {
 	// Definitions says by name how search indexes and dictionaries differ.
 	Definitions map[string]string `json:"definitions,omitempty"`
 	Gaps        Gaps              `json:"gaps,omitempty"`
-	Examples    []Example         `json:"examples,omitempty"` // the first different keys
+	Examples    []Example         `json:"examples,omitempty"`  // the first different keys
+	BusyKeys    []Example         `json:"busy_keys,omitempty"` // the first busy keys; set by Add
 
 	busy map[int][]string // database → keys that changed too often to compare
 }
 
-// Example is a key that differs.
+// Example is a key that differs, or is busy.
 type Example struct {
 	DB     int    `json:"db"`
 	Key    string `json:"key"`
 	Reason string `json:"reason"`
 }
+
+// String names the key.
+func (e Example) String() string { return fmt.Sprintf("db %d, key %.200q", e.DB, e.Key) }
 
 // Differs reports whether a difference is proven.
 func (r *Result) Differs() bool {
@@ -69,6 +74,11 @@ func (r *Result) Add(other *Result) {
 	maps.Copy(r.Gaps, other.Gaps)
 	r.Examples = append(r.Examples, other.Examples...)
 	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]
+	for db, keys := range other.busy {
+		for _, key := range keys[:min(len(keys), maxExamples-len(r.BusyKeys))] {
+			r.BusyKeys = append(r.BusyKeys, Example{db, key, "keeps changing"})
+		}
+	}
 }
 
 // CompareKeys compares all keys, or about sample keys if that is positive. It changes nothing. progress gets the size
