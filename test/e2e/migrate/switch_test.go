@@ -52,7 +52,7 @@ func TestSwappedURLsOfAReplicaCloseNothing(t *testing.T) {
 	reader := f.Replicas[0].Dial()
 	m := between(t, f.Replicas[0], f.Primary)
 	m.Drain = time.Nanosecond
-	m.succeeds(t)
+	m.fails(t, "in the wrong order")
 	reader.MustDo("PING")
 }
 
