@@ -21,6 +21,7 @@ import (
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/settings"
 )
 
 // Job says what to back up, and where to.
@@ -32,7 +33,9 @@ type Job struct {
 	MaxPause time.Duration // how long the writes of a cluster may wait; at least a millisecond
 	// AcceptsLoss ends all doubts about what the source may have lost before each of the backups.
 	AcceptsLoss bool
-	Out         report.Printer
+	// WithSetup says whether to include the users and settings. If it is nil, only encrypted backups of groups do.
+	WithSetup *bool
+	Out       report.Printer
 	// Reload, unless nil, returns Source with its password and certificates read anew. A job that keeps running calls
 	// it before it connects, from any goroutine.
 	Reload func() (deployment.Seed, error)
@@ -152,6 +155,10 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup, from deployment
 			snapshot.Paused.Round(100*time.Microsecond))
 	}
 
+	if err := j.addSetup(ctx, b, snapshot.Shards[0].Primary); err != nil {
+		return err
+	}
+
 	var expected int64
 	for _, s := range snapshot.Shards {
 		expected += s.Info.Keys()
@@ -166,6 +173,27 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup, from deployment
 			})
 		})
 	})
+}
+
+// addSetup adds the users and settings of a server to b, if they are wanted.
+func (j Job) addSetup(ctx context.Context, b *archive.Backup, from *deployment.Primary) error {
+	if !*cmp.Or(j.WithSetup, new(b.Encrypted && from.Info.InGroup())) {
+		return nil
+	}
+	server, err := settings.Read(ctx, from.Conn)
+	if err != nil {
+		return err
+	}
+	switch record, err := server.Record(); {
+	case err == nil:
+		j.Out.Say("The backup includes the users and settings of %s.", from.Addr)
+		return b.SetSetup(record)
+	case j.WithSetup != nil:
+		return fmt.Errorf("cannot read the users and settings: %w", err)
+	default: // a user with only the rights for the data must still get that backed up
+		j.Out.Warn("the backup has no users and settings: %v; allow that, or pass --users-and-settings=no", err)
+		return nil
+	}
 }
 
 func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Duration) error {

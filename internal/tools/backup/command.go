@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,12 +16,18 @@ var takeHelp = cmdline.Help{
 	Use:   "backup STORE [OPTION]...",
 	Short: "back up a running server, group or cluster",
 	Long: `Backs up a running server, group or cluster. The source is localhost:6379 unless you name another.
-With the deb and rpm packages, /etc/default/sigrun-backup has the options for the two services below.`,
+With the deb and rpm packages, /etc/default/sigrun-backup has the options for the two services below.
+
+The ACL user needs +ping +info +replconf +psync. In a cluster it also needs +cluster|nodes
++cluster|getslotmigrations +client|pause +client|unpause, and in a cluster of groups +quorum|shard.
+On Redis, and on Valkey before 8.1, the backup of a cluster ends any CLIENT PAUSE of yours.`,
 	Examples: `sigrun backup /var/backups/sigrun --source redis://db:6379 --keep 7
 sigrun backup s3://bucket/shop --follow
 systemctl enable --now sigrun-backup.timer  # a daily backup to /var/backups/sigrun
 systemctl enable --now sigrun-archive       # the same with --follow`,
 }
+
+const setupOption = "users-and-settings"
 
 // Command returns "backup" with its subcommands.
 func Command(env *cmdline.Env) *cobra.Command {
@@ -42,7 +49,8 @@ type takeOptions struct {
 func (o *takeOptions) define(cmd *cobra.Command) {
 	set := cmd.Flags()
 	set.DurationVar(&o.every, "every", 0, "keep running, and repeat after each `DURATION`, such as 1h")
-	set.IntVar(&o.job.Keep, "keep", 0, "keep the newest `N` intact backups of this source, and delete older ones")
+	set.IntVar(&o.job.Keep, "keep", 0,
+		"keep the newest `N` intact backups of this source, and delete older ones; reads all N to check them")
 	set.BoolVar(&o.job.AcceptsLoss, "accept-loss", false,
 		"give up what the source has lost before this backup, so that restore, verify and --keep stop guarding it")
 	set.DurationVar(&o.job.MaxPause, "max-pause", DefaultMaxPause, "the longest `DURATION` to pause a cluster's writes")
@@ -52,6 +60,12 @@ func (o *takeOptions) define(cmd *cobra.Command) {
 		"with --follow, store the new writes after each `DURATION`")
 	set.StringArrayVar(&o.recipients, "recipient", nil,
 		"encrypt for this public `KEY` from age-keygen, or for all keys in this file; may be repeated")
+	set.BoolFunc(setupOption, "include them, with the hashes of the passwords; the ACL user needs +acl|list +acl|cat "+
+		"+config|get +command (default: only in an encrypted backup of a quorum group)", func(text string) error {
+		isWanted, err := strconv.ParseBool(cmp.Or(map[string]string{"yes": "true", "no": "false"}[text], text))
+		o.job.WithSetup = &isWanted
+		return err
+	})
 	o.source.Host = "localhost"
 	defineServer(cmd, &o.source, "source")
 }

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/tools/backup/restore"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/settings"
 )
 
 // Request is what a restore has to cover. The zero value is all slots at the latest point.
@@ -31,6 +32,7 @@ type plan struct {
 	backups    []*archive.Backup     // finished backups, even with an unreadable manifest
 	states     []*archive.ShardState // in the order of preference
 	parts      []*archive.Part       // each requested slot is in exactly one part
+	setup      *settings.Record
 }
 
 // Open returns the requested data, or fails if the store lacks any of it.
@@ -83,6 +85,9 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 	}
 	if err == nil && p.isDefault {
 		err = errors.Join(p.checkEnds(), p.checkHistory(ctx))
+	}
+	if err == nil && p.parts[0].Base.Setup != nil {
+		p.setup, err = p.parts[0].Base.ReadSetup()
 	}
 	return p, err
 }
@@ -170,7 +175,7 @@ func (p *plan) source(ctx context.Context) restore.Source {
 	byTime := func(a, b *archive.Part) int { return cmp.Compare(a.Time, b.Time) }
 	first, last := slices.MinFunc(p.parts, byTime), slices.MaxFunc(p.parts, byTime)
 	s := restore.Source{Name: p.parts[0].Base.ID, Parts: p.parts, Selected: p.Slots, Options: p.options()}
-	s.AsOf = report.Time(first.Time)
+	s.AsOf, s.Setup = report.Time(first.Time), p.setup
 	if p.needsReplay() {
 		s.Name = "the archive"
 	}

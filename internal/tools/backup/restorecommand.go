@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,7 +24,16 @@ var restoreHelp = cmdline.Help{
 	Use:   "restore STORE (--dir DIR | --target URL) [OPTION]...",
 	Short: "restore a backup into a directory or a running server",
 	Long: `Restores into the directory of a stopped server, or into a running server, group or cluster.
-By default, it restores all data at the latest point: the newest backup, and any writes archived since.`,
+By default, it restores all data at the latest point: the newest backup, and any writes archived since.
+
+  With replicas     Restore only the primary. With Sentinel and --dir, first disable failover-empty-primary.
+  A quorum group    With --dir, stop all members and restore the first in quorum-members. On the others, move
+                    the quorum directory and all RDB files out of the data directory.
+  A cluster         With --dir, restore one --shard on each machine. --target takes any number of shards.
+  Valkey or Redis   With --dir, start with appendonly no and the modules that the data needs. If the server
+                    rejects the file, see --rdb-version and --skip-types.
+
+If the data barely fits into the target, raise its maxmemory by 20% during the restore.`,
 	Examples: `sigrun restore /var/backups/sigrun --target redis://db:6379 --until 10m
 systemctl stop sigrun-server  # with the deb and rpm packages; start it again after the next line
 runuser -u sigrun -- sigrun restore /var/backups/sigrun --dir /var/lib/sigrun --replace`,
@@ -76,9 +86,12 @@ func (o *restoreOptions) define(cmd *cobra.Command) {
 	set.Func("db", "only the keys of database `N`, without functions and indexes. They go to the database that the "+
 		"URL ends with, as in host:6379/2, or else to N. All other databases stay, also with --replace", o.setDB)
 	set.StringArrayVar(&o.servers.Keys.Match, "match", nil, "only keys that match this glob `PATTERN`; repeatable. "+
-		"With --match or --slots, all other keys stay, and --replace only overwrites")
+		"With --match or --slots, all other keys, functions and indexes stay, and --replace only overwrites")
 	set.BoolVar(&o.servers.KeepExisting, "keep-existing", false,
 		"with --match or --slots, restore only the keys that the target lacks")
+	set.StringVar((*string)(&o.servers.Setup), setupOption, "", "restore those of the backup, or choose with "+
+		"`[=no|only]` (default: only into another quorum group, and without --replace)")
+	set.Lookup(setupOption).NoOptDefVal = string(restore.WithSetup)
 	defineServer(cmd, &o.target, "target")
 }
 
@@ -133,6 +146,8 @@ func (o *restoreOptions) check() error {
 		return cmdline.Usage("expected only one of --shard and --slots")
 	case hasDir && (!o.servers.Keys.IsAll() || o.servers.KeepExisting):
 		return cmdline.Usage("--db, --match and --keep-existing need --target")
+	case o.servers.Setup != "" && (hasDir || !slices.Contains([]string{"yes", "no", "only"}, string(o.servers.Setup))):
+		return cmdline.Usage("--users-and-settings takes =yes, =no or =only, and needs --target")
 	case o.target.DB != 0 && !o.servers.Keys.OneDB:
 		return cmdline.Usage("the URL names a database; say with --db which one of the backup goes there")
 	case o.servers.KeepExisting && (!selectsKeys || o.common.Replace):

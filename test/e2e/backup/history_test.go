@@ -143,6 +143,7 @@ func TestShardThatTheArchiverHasLost(test *testing.T) {
 	s.Leader(1).Run("SET a unarchived")
 	s.Leader(0).Run("SET b archived")
 	t.awaitArchived("b")
+	harness.Await(t, "the archiver's note", func() bool { return t.verify().Cmd.Wait() != nil })
 	t.restore("--dir", t.TempDir()).ends(1, "the archiver has lost that shard")
 	t.restore("--dir", t.TempDir(), "--shard", "1").ends(0, "Restored")
 

@@ -273,7 +273,7 @@ func TestValueThatAnOlderTargetCannotTakeDeletesNothing(test *testing.T) {
 	} {
 		source := fill(harness.Sigrun.Start(t), classicData, []string{"SELECT 1"})
 		source.Do(command...)
-		t.backup(source.Addr, "--name", "main").ends(0, "")
+		t.backup(source.Addr, "--name", "main", "--accept-loss").ends(0, "")
 		out := t.restore("--target", target.Addr, "--replace").ends(1, "Nothing has changed")
 		if !strings.Contains(out, `"odd"`) || !strings.Contains(out, reason) {
 			t.Errorf("the key or the reason %q is missing in:\n%s", reason, out)

@@ -1,6 +1,9 @@
 package archive
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +14,7 @@ import (
 	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/shared/settings"
 )
 
 // An encrypted file is the plain file in the age format (https://age-encryption.org/v1), so "age -d" opens it.
@@ -116,6 +120,26 @@ func (s Store) decrypt(name string, file io.Reader) (io.Reader, error) {
 		return nil, fmt.Errorf("%s %w", name, ErrWrongIdentity)
 	}
 	return content, err
+}
+
+// SetSetup adds users and settings to the manifest.
+func (b *Backup) SetSetup(record settings.Record) error {
+	var file bytes.Buffer
+	content, err := b.store.encrypt(&file)
+	if err == nil {
+		err = cmp.Or(json.NewEncoder(content).Encode(record), content.Close())
+	}
+	b.Setup = file.Bytes()
+	return err
+}
+
+// ReadSetup returns the users and settings of a backup that has them.
+func (b *Backup) ReadSetup() (record *settings.Record, err error) {
+	content, err := b.store.decrypt(b.shardPath(0), bytes.NewReader(b.Setup))
+	if err == nil {
+		err = json.NewDecoder(content).Decode(&record)
+	}
+	return record, err
 }
 
 // IsKeyError reports whether err is ErrNoIdentity or ErrWrongIdentity.

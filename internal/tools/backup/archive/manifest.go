@@ -62,8 +62,10 @@ type Manifest struct {
 	// SegmentTime is the --segment-time of the archiver that has taken the backup, in milliseconds, and otherwise 0.
 	SegmentTime int64 `json:"segment_time,omitempty"`
 	// AcceptsLoss says that the user wants nothing back that the source has lost before this backup.
-	AcceptsLoss bool    `json:"accepts_loss,omitempty"`
-	Shards      []Shard `json:"shards"`
+	AcceptsLoss bool `json:"accepts_loss,omitempty"`
+	// Setup has the source's users and settings, if any, as JSON. It is encrypted like the shards.
+	Setup  []byte  `json:"setup,omitempty"`
+	Shards []Shard `json:"shards"`
 }
 
 // Shard describes the snapshot of one server.

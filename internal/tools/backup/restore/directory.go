@@ -80,7 +80,10 @@ func (d Directory) Restore(ctx context.Context, from Source) error {
 		d.Out.Say("Start a server with cluster-enabled yes for each of the %d shards, and join them with CLUSTER MEET.",
 			len(nodes))
 	}
-	d.sayDone(report.Keys(total.keys), from, d.Path, "all databases")
+	if from.Setup != nil {
+		d.Out.Warn(setupLeftOut)
+	}
+	d.sayDone("%s from %s into %s: all databases and %s.", report.Keys(total.keys), from.Name, d.Path, from.Coverage())
 	return nil
 }
 

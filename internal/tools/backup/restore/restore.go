@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/settings"
 )
 
 // Source is the data to restore.
@@ -23,6 +24,7 @@ type Source struct {
 	AsOf string
 	// Options are those of "sigrun restore" that select the same point again, such as "--id ID".
 	Options string
+	Setup   *settings.Record // the users and settings as of the first part's backup, or nil
 	// IfEmpty, unless nil, is the error for a result without any keys.
 	IfEmpty error
 }
@@ -81,13 +83,13 @@ type Common struct {
 	DryRun  bool // stop after the last check, before anything changes
 }
 
-// sayDone prints the last line.
-func (c Common) sayDone(keys string, from Source, into, databases string) {
-	verb := "Restored"
+// sayDone prints the last line, which format continues after its verb.
+func (c Common) sayDone(format string, args ...any) {
+	verb := "Restored "
 	if c.DryRun {
-		verb = "Nothing has changed. Without --dry-run, this would restore"
+		verb = "Nothing has changed. Without --dry-run, this would restore "
 	}
-	c.Out.Say("%s %s from %s into %s: %s and %s.", verb, keys, from.Name, into, databases, from.Coverage())
+	c.Out.Say(verb+format, args...)
 }
 
 func unchanged(err error) error { return fmt.Errorf("%w\nNothing has changed.", err) }

@@ -21,6 +21,7 @@ type Servers struct {
 	Common
 	Target deployment.Seed
 	Keys   dataset.Selection
+	Setup  SetupChoice
 	// KeepExisting skips selected keys that the target already has. Without it or Replace, such keys must match the
 	// backup.
 	KeepExisting bool
@@ -40,12 +41,24 @@ func (o Servers) Restore(ctx context.Context, from Source) error {
 		t.keepsExisting = r.selectsKeys() && !r.Replace
 		r.targets = append(r.targets, t)
 	}
-	total, err := r.try(ctx)
-	if err == nil {
-		err = r.admit(ctx) // again, because reading the backup may have taken long
+	var total tally
+	if err = r.planSetup(ctx); err == nil && o.Setup != OnlySetup {
+		total, err = r.try(ctx)
 	}
 	if err != nil {
 		return unchanged(err)
+	}
+	for _, t := range r.targets { // first, so that the data is never exposed
+		if !t.getsSetup {
+			continue
+		}
+		if err := r.copySetup(ctx, t); err != nil {
+			return fmt.Errorf("%w\nThe target may have some of the users and settings, and none of the data.", err)
+		}
+	}
+	if o.Setup == OnlySetup {
+		o.sayDone("the users and settings from %s into %s.", from.Parts[0].Base.ID, o.Target.Addr)
+		return nil
 	}
 	if r.deletes() {
 		o.Out.Say("The target's data %s gets deleted first.", r.replaced())
@@ -64,7 +77,7 @@ func (o Servers) Restore(ctx context.Context, from Source) error {
 	if o.Keys.OneDB {
 		databases = fmt.Sprintf("database %d as database %d", o.Keys.SourceDB, o.Keys.TargetDB)
 	}
-	o.sayDone(r.describe(total), from, o.Target.Addr, databases)
+	o.sayDone("%s from %s into %s: %s and %s.", r.describe(total), from.Name, o.Target.Addr, databases, from.Coverage())
 	return nil
 }
 

@@ -23,6 +23,7 @@ type target struct {
 	gaps map[string]string
 	// keepsExisting protects the keys that clients write while a restore of missing keys is running.
 	keepsExisting bool
+	getsSetup     bool
 }
 
 func newTarget(s *deployment.Primary) *target {

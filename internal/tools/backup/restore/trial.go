@@ -54,6 +54,9 @@ func (r *run) try(ctx context.Context) (total tally, err error) {
 			err = r.checkMemory(ctx, to, bytes)
 		}
 	}
+	if err == nil {
+		err = r.admit(ctx) // again, because reading the backup may have taken long
+	}
 	return total, err
 }
 
