@@ -39,7 +39,7 @@ func (r *release) gatherManual() (files []entry, err error) {
 }
 
 var (
-	commandList = regexp.MustCompile(`(?m)^Commands:\n(?:  .*\n)+`)
+	commandList = regexp.MustCompile(`(?m)^Commands:\n(?:  [a-z].*\n)+`) // not the options of the benchmark
 	commandLine = regexp.MustCompile(`(?m)^  (\S+) +(.*)$`)
 )
 
