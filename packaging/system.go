@@ -79,7 +79,8 @@ func (b *build) writeDocuments() error {
 
 // Debian Policy 12.5 requires a reference to the system's copy of the Apache License in place of its text.
 var apacheLicense = regexp.MustCompile(`(?s) *Apache License\s+Version 2\.0, January 2004.*?` +
-	`END OF TERMS AND CONDITIONS(\s+APPENDIX: .*?third-party archives\.)?`)
+	`any such warranty or additional liability\.` + // cobra's copy ends here
+	`(\s+END OF TERMS AND CONDITIONS)?(\s+APPENDIX: .*?third-party archives\.)?`)
 
 const apacheReference = "Apache License, Version 2.0: see /usr/share/common-licenses/Apache-2.0."
 
