@@ -6,7 +6,9 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
+	"sigrun/internal/datatype/hll"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/shared/dataset"
@@ -97,6 +99,19 @@ func (r *reader) text(from int) {
 			r.text(from + pageBytes)
 		}
 	})
+}
+
+// hllRegisters decodes a HyperLogLog, or returns nil for any other string. Equal HyperLogLogs can differ as strings: in
+// the cached count, and in when each server turns to the dense encoding.
+func hllRegisters(text string) []byte {
+	if !strings.HasPrefix(text, "HYLL") || !hll.Valid([]byte(text)) {
+		return nil
+	}
+	var registers hll.Set
+	if registers.Merge([]byte(text)) != nil {
+		return nil
+	}
+	return registers[:]
 }
 
 // rangeCommand returns the command that reads count bytes or elements from an index on.
