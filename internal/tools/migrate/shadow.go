@@ -16,16 +16,7 @@ func Shadow(ctx context.Context, o Options, sampling shadow.Options) (*shadow.Re
 	if err := j.checkDistinct(); err != nil {
 		return nil, err
 	}
-	sampling.Old, sampling.New = j.source.shadowNodes(), j.target.shadowNodes()
-	sampling.NewIsCluster = j.target.found.IsCluster()
-	sampling.Selects, sampling.NewDB = o.Selection.Has, o.Selection.TargetOf
-	sampling.Timeout = o.Timeout
+	sampling.Old, sampling.New = j.source.found.Primaries, j.target.found.Primaries
+	sampling.NewIsCluster, sampling.Selection = j.target.found.IsCluster(), o.Selection
 	return shadow.Run(ctx, sampling)
-}
-
-func (s *side) shadowNodes() (nodes []shadow.Node) {
-	for _, p := range s.primaries {
-		nodes = append(nodes, shadow.Node{Endpoint: p.Endpoint, Slots: p.slots})
-	}
-	return nodes
 }

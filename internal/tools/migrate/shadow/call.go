@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/module/builtin"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 )
 
@@ -41,7 +42,7 @@ func (r *run) newCall(parsed remote.Call) *call {
 		c.keys = append(c.keys, string(c.Argv[at.Index]))
 		c.slots = append(c.slots, hashslot.Slot(c.Argv[at.Index]))
 	}
-	c.node = slices.IndexFunc(r.New, func(n Node) bool { return n.Slots.Has(c.slots[0]) })
+	c.node = slices.IndexFunc(r.New, func(n *deployment.Primary) bool { return n.Slots.Has(c.slots[0]) })
 	slices.Sort(c.slots)
 	c.slots = slices.Compact(c.slots)
 	return c

@@ -19,9 +19,9 @@ const (
 	maxEntries   = 10_000 // in each map of a checker that the traffic can fill
 )
 
-// prepareChecks learns the commands of the new side, and starts a scratch server if its Side.Version is a Sigrun.
-func (r *run) prepareChecks(ctx context.Context, product string) error {
-	conn := r.conn(r.New[0])
+// prepareChecks learns the commands of the new side, and starts a scratch server if that is a Sigrun.
+func (r *run) prepareChecks(ctx context.Context) error {
+	conn := connect(r.New[0])
 	defer conn.Close()
 	commands, err := conn.Do(ctx, "COMMAND")
 	if err != nil {
@@ -29,8 +29,8 @@ func (r *run) prepareChecks(ctx context.Context, product string) error {
 	}
 	r.newCommands = readArities(commands)
 
-	release, isSigrun := strings.CutPrefix(product, "Sigrun ")
-	if !isSigrun {
+	release := r.New[0].Info["sigrun_version"]
+	if release == "" {
 		r.tally.note("NEW is not Sigrun, so the options of writes and the code of scripts were not checked.")
 		return nil
 	}
@@ -106,7 +106,7 @@ func (k *checker) forgetClients() {
 
 // check returns the outcome accepted, refused or notCompared.
 func (k *checker) check(ctx context.Context, c *call) (outcome, error) {
-	isSelected := func(key string) bool { return k.Selects(c.DB, key) }
+	isSelected := func(key string) bool { return k.Selection.Has(c.DB, key) }
 	isLeftOut := func(key string) bool { return !isSelected(key) }
 	if c.Client != scriptClient {
 		k.scriptKey = nil
@@ -139,7 +139,7 @@ func (k *checker) refusal(ctx context.Context, c *call) (reason string, err erro
 	if reason != "" || len(c.keys) == 0 {
 		return reason, nil
 	}
-	return k.databaseRefusal(ctx, k.NewDB(c.DB))
+	return k.databaseRefusal(ctx, k.Selection.TargetOf(c.DB))
 }
 
 // transactionRefusal refuses the EXEC of a transaction whose keys do not share a slot.

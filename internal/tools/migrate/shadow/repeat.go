@@ -74,7 +74,7 @@ func (s *sampler) repeat(ctx context.Context, to route, reads []*call) (results 
 	if err := s.old.Select(ctx, to.db); err != nil {
 		return nil, err
 	}
-	if err := s.new[to.node].Select(ctx, s.NewDB(to.db)); err != nil {
+	if err := s.new[to.node].Select(ctx, s.Selection.TargetOf(to.db)); err != nil {
 		return nil, err
 	}
 	for chunk := range slices.Chunk(reads, maxBatch) {

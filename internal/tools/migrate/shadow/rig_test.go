@@ -1,14 +1,15 @@
 package shadow
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/test/harness"
 )
@@ -27,10 +28,20 @@ func startReplica(t *testing.T, primary *harness.Node) *harness.Node {
 	return replica
 }
 
-func whole(addr string) []Node { return []Node{{client.Endpoint{Addr: addr}, hashslot.All()}} }
+// whole returns a side with one server, which may be "" if nothing is to be sent there.
+func whole(addr string) []*deployment.Primary {
+	if addr == "" {
+		return []*deployment.Primary{{Slots: hashslot.All()}}
+	}
+	d, err := deployment.Find(context.Background(), deployment.Seed{Addr: addr, Timeout: waitLimit})
+	if err != nil {
+		panic(err)
+	}
+	return d.Primaries
+}
 
 func between(old, new *harness.Node) Options {
-	return Options{Old: whole(old.Addr), New: whole(new.Addr), Duration: waitLimit, Timeout: waitLimit}
+	return Options{Old: whole(old.Addr), New: whole(new.Addr), Duration: waitLimit}
 }
 
 // send runs commands, one on each line, on a new connection. They may fail.

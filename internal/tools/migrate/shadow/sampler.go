@@ -12,6 +12,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 )
 
@@ -37,13 +38,13 @@ type sampler struct {
 	suspects map[string]*suspect // by call.identity
 }
 
-func newSampler(r *run, node Node) *sampler {
+func newSampler(r *run, node *deployment.Primary) *sampler {
 	s := &sampler{
-		run: r, monitor: r.conn(node), tools: map[string]bool{},
-		old: r.conn(node), suspects: map[string]*suspect{},
+		run: r, monitor: connect(node), tools: map[string]bool{},
+		old: connect(node), suspects: map[string]*suspect{},
 	}
 	for _, node := range r.New {
-		s.new = append(s.new, r.conn(node))
+		s.new = append(s.new, connect(node))
 	}
 	s.checker = newChecker(r, s.old, s.new[0])
 	return s

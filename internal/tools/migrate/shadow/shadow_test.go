@@ -15,6 +15,8 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/test/harness"
 )
 
@@ -124,7 +126,7 @@ func TestRules(t *testing.T) {
 }
 
 // onRead returns a proxy for server that calls hook before it forwards a GET, with the number of that GET from 1 on.
-func onRead(t *testing.T, server *harness.Node, hook func(n int)) []Node {
+func onRead(t *testing.T, server *harness.Node, hook func(n int)) []*deployment.Primary {
 	var n atomic.Int64
 	filter := func(request []byte) []byte {
 		if bytes.Contains(request, []byte("\nGET\r")) {
@@ -247,8 +249,7 @@ func TestSlotsAndSelection(t *testing.T) {
 	o.New = append(whole(halves[0].Addr), whole(halves[1].Addr)...)
 	o.New[0].Slots, o.New[1].Slots = &low, hashslot.All().Without(&low)
 	o.NewIsCluster = true
-	o.Selects = func(db int, key string) bool { return db == 3 && key != "stays" }
-	o.NewDB = func(int) int { return 0 }
+	o.Selection = dataset.Selection{OneDB: true, SourceDB: 3, Exclude: []string{"stays"}}
 	send(t, old, "SELECT 3\nMSET a 1 b 2")
 	halves[0].Run("SET b 2")
 	halves[1].Run("SET a 1")
