@@ -33,18 +33,21 @@ func (j *job) drain(ctx context.Context) {
 	roundsLeft := 1 // without any client, one round is enough
 	var lastSeen string
 	for {
-		counts := map[string]int{}
+		var closed []client.Info
 		servers = slices.DeleteFunc(servers, func(at client.Endpoint) (hasFailed bool) {
-			err := closeClients(ctx, j.source.To(at), counts)
+			conn := j.source.To(at)
+			defer conn.Close()
+			killed, err := conn.KillClients(ctx, isApplication)
+			closed = append(closed, killed...)
 			if err != nil && ctx.Err() == nil {
 				j.out(Draining).Warn("Cannot close the connections to %s: %v", at.Addr, err)
 			}
 			return err != nil
 		})
 		roundsLeft--
-		if len(counts) > 0 {
+		if len(closed) > 0 {
 			roundsLeft = quietRounds
-			if seen := describeClients(counts); seen != lastSeen {
+			if seen := describeClients(closed); seen != lastSeen {
 				lastSeen = seen
 				j.say(Draining, "Closing the connections of %s.", seen)
 			}
@@ -64,26 +67,12 @@ func (j *job) drain(ctx context.Context) {
 	}
 }
 
-// closeClients closes the connections of applications to a server, and counts them by describeClient.
-func closeClients(ctx context.Context, server *remote.Conn, counts map[string]int) error {
-	defer server.Close()
-	clients, err := server.Clients(ctx)
-	if err != nil {
-		return err
+// describeClients lists how many connections each client has.
+func describeClients(connections []client.Info) string {
+	counts := map[string]int{}
+	for _, fields := range connections {
+		counts[describeClient(fields)]++
 	}
-	var kills []remote.Command
-	for _, fields := range clients {
-		if isApplication(fields) {
-			counts[describeClient(fields)]++
-			kills = append(kills, remote.Command{"CLIENT", "KILL", "ID", fields["id"]})
-		}
-	}
-	_, err = server.DoAll(ctx, kills...)
-	return err
-}
-
-// describeClients lists the counts of closeClients.
-func describeClients(counts map[string]int) string {
 	var descriptions []string
 	for _, who := range slices.Sorted(maps.Keys(counts)) {
 		descriptions = append(descriptions, fmt.Sprintf("%s (%d)", who, counts[who]))

@@ -20,15 +20,18 @@
 //
 // # Failures
 //
-// The first failure stops all workers. The caller finds the primaries again, and calls Start. A worker first kills the
-// earlier connections to its targets, whose commands may still be on their way. It continues its stream if the source
-// still has that and no target can have lost a write. Otherwise it deletes its keys on the targets, and starts over.
+// The first failure stops all workers. The caller finds the primaries again, asks FindLoss, and calls Start. That first
+// kills the earlier connections to the targets, whose commands may still be on their way. A worker continues its stream
+// if the source still has that and no target can have lost a write. Otherwise it deletes its keys on the targets, and
+// starts over.
 package copier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +39,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
 )
 
 // ErrStartOver is in the error for an effect that the copier cannot follow. Start recovers from it.
@@ -51,10 +55,9 @@ type Options struct {
 
 // Copier copies from one deployment to another. Its methods may run concurrently, except for Start, Stop and Distrust.
 type Copier struct {
-	options    Options
-	workers    []*worker
-	targets    []*deployment.Primary
-	activities map[string]*activity // by the address of a target
+	options Options
+	workers []*worker
+	targets []*deployment.Primary
 
 	ctx     context.Context // ends with the first failure
 	stop    context.CancelCauseFunc
@@ -62,7 +65,10 @@ type Copier struct {
 
 	keys, bytes, writes atomic.Int64 // see Stats
 	ruleRefusal         atomic.Pointer[error]
-	watch               watch
+
+	mu      sync.Mutex
+	sent    map[string]map[string]int64 // see Sent; by the address of a target
+	written map[dbKey]bool              // see Written; nil until Watch
 }
 
 // New returns a copier for a target that has none of the selected keys.
@@ -80,8 +86,11 @@ func (c *Copier) Start(ctx context.Context, source, target *deployment.Deploymen
 		}
 	}
 
-	c.renewActivities(target.Primaries)
+	c.sent = map[string]map[string]int64{}
 	c.ctx, c.stop = context.WithCancelCause(ctx)
+	if err := deployment.Each(ctx, target.Primaries, c.killEarlier); err != nil {
+		c.stop(err)
+	}
 	for i, w := range c.workers {
 		w.connect(source.Primaries[i], target.Primaries)
 		if !keptWrites(c.targets, target.Primaries, w.source) {
@@ -154,11 +163,30 @@ type Stats struct {
 
 // Stats returns the counts so far.
 func (c *Copier) Stats() Stats {
-	s := Stats{Keys: c.keys.Load(), Bytes: c.bytes.Load(), Writes: c.writes.Load()}
-	if refusal := c.ruleRefusal.Load(); refusal != nil {
-		s.RuleRefusal = *refusal
+	return Stats{c.keys.Load(), c.bytes.Load(), c.writes.Load(), *cmp.Or(c.ruleRefusal.Load(), new(error))}
+}
+
+// Sent returns how many commands of each name the copier has sent to a primary of the target since Start. The names are
+// in lower case.
+func (c *Copier) Sent(addr string) map[string]int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	sent := map[string]int64{}
+	for name, count := range c.sent[addr] {
+		sent[strings.ToLower(name)] += count
 	}
-	return s
+	return sent
+}
+
+func (c *Copier) countSent(addr string, commands []remote.Command) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.sent[addr] == nil {
+		c.sent[addr] = map[string]int64{}
+	}
+	for _, command := range commands {
+		c.sent[addr][command[0]]++
+	}
 }
 
 // CatchUp returns when the targets have all writes that the sources have acknowledged before the call.

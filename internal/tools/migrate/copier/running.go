@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/dataset"
+	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
 )
 
@@ -21,6 +23,20 @@ func connectionName(s dataset.Selection) string {
 		return namePrefix
 	}
 	return fmt.Sprintf("%s-%.8x", namePrefix, sha256.Sum256([]byte(s.Reversed().String())))
+}
+
+// killEarlier kills the copier's earlier connections to a target. Closing those on our side has not recalled their
+// commands, which could otherwise run after the refresh that is meant to replace them.
+func (c *Copier) killEarlier(ctx context.Context, _ int, target *deployment.Primary) error {
+	conn := target.Clone()
+	defer conn.Close()
+	_, err := conn.KillClients(ctx, func(fields client.Info) bool {
+		return fields["name"] == connectionName(c.options.Selection)
+	})
+	if remote.Refused(err) { // as a managed service may
+		return nil
+	}
+	return err
 }
 
 // FindRunning returns the address of a copier that writes the selected keys of a target, or all of its keys. It returns

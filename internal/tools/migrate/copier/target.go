@@ -2,7 +2,6 @@ package copier
 
 import (
 	"context"
-	"strconv"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
@@ -20,7 +19,6 @@ const (
 type target struct {
 	*remote.Conn
 	worker    *worker
-	activity  *activity
 	slots     *hashslot.SlotSet // the slots that the target shares with the worker's source
 	version   int               // the RDB version that the target reads
 	isCluster bool
@@ -30,30 +28,25 @@ type target struct {
 	valuesDB    int
 	valuesBytes int
 
-	unconfirmed []*effect    // the effects to replay, until the target has answered
-	hasDB       map[int]bool // the databases that the target is known to have
+	unconfirmed []*effect // the effects to replay, until the target has answered
 }
 
-func newTarget(w *worker, primary *deployment.Primary, activity *activity) *target {
+func newTarget(w *worker, primary *deployment.Primary) *target {
 	conn := primary.Clone()
 	conn.Name = connectionName(w.options.Selection)
+	conn.BeforeSend = func(commands []remote.Command) { w.countSent(conn.Addr, commands) }
 	return &target{
 		Conn:      conn,
 		worker:    w,
-		activity:  activity,
 		slots:     primary.Slots.Intersect(w.source.Slots),
 		version:   dataset.DumpVersion(primary.Info),
 		isCluster: primary.Info.InCluster(),
 		rules:     dataset.Rules{Pair: dataset.Pair{Source: w.conn, Target: conn, Selection: w.options.Selection}},
-		hasDB:     map[int]bool{},
 	}
 }
 
 // open connects. The connection must not be used after a failure, because a new one would lack this state.
 func (t *target) open(ctx context.Context) error {
-	if err := t.activity.register(ctx, t.Conn); err != nil {
-		return err
-	}
 	if t.worker.options.Replay { // effects must find the keys that have expired by the target's clock
 		if _, err := t.Do(ctx, "CLIENT", "IMPORT-SOURCE", "ON"); err != nil {
 			return err
@@ -95,51 +88,28 @@ func (t *target) flushValues(ctx context.Context) error {
 // replay sends the unconfirmed effects. It marks the keys of those that the target refuses as stale, and also the keys
 // of later effects that may have used their values.
 func (t *target) replay(ctx context.Context) error {
-	if len(t.unconfirmed) == 0 {
-		return nil
+	byDB := map[int][]*effect{} // no replayed effect has keys in two databases
+	for _, e := range t.unconfirmed {
+		byDB[e.db] = append(byDB[e.db], e)
 	}
-	commands, indexes, err := t.pipelineOfEffects(ctx)
-	if err != nil {
-		return err
-	}
-	replies, err := t.Pipeline(ctx, commands...)
-	if err != nil {
-		return err
-	}
-	for i, e := range t.unconfirmed {
-		if replies[indexes[i]].Err != nil || t.worker.isStale(e) {
-			t.worker.markStale(e)
+	for db, effects := range byDB {
+		if err := t.Select(ctx, t.worker.options.Selection.TargetOf(db)); err != nil {
+			return err
+		}
+		commands := make([]remote.Command, len(effects))
+		for i, e := range effects {
+			commands[i] = e.command
+		}
+		replies, err := t.Pipeline(ctx, commands...)
+		if err != nil {
+			return err
+		}
+		for i, e := range effects {
+			if replies[i].Err != nil || t.worker.isStale(e) {
+				t.worker.markStale(e)
+			}
 		}
 	}
 	t.unconfirmed = nil
 	return nil
-}
-
-// pipelineOfEffects returns the commands for the unconfirmed effects, and the index of each effect among them. They end
-// in the database in which they begin, so that the connection stays in the one that it remembers.
-func (t *target) pipelineOfEffects(ctx context.Context) (commands []remote.Command, indexes []int, err error) {
-	targetOf := t.worker.options.Selection.TargetOf
-	for _, e := range t.unconfirmed { // after a failed SELECT in the pipeline, effects would run in the wrong database
-		if db := targetOf(e.db); !t.hasDB[db] {
-			if err := t.Select(ctx, db); err != nil {
-				return nil, nil, err
-			}
-			t.hasDB[db] = true
-		}
-	}
-
-	first := targetOf(t.unconfirmed[0].db)
-	selected := first
-	choose := func(db int) {
-		if db != selected {
-			commands, selected = append(commands, remote.Command{"SELECT", strconv.Itoa(db)}), db
-		}
-	}
-	for _, e := range t.unconfirmed {
-		choose(targetOf(e.db))
-		indexes = append(indexes, len(commands))
-		commands = append(commands, e.command)
-	}
-	choose(first)
-	return commands, indexes, t.Select(ctx, first)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/verify"
@@ -13,24 +12,18 @@ import (
 // maxWritten is how many keys a watch names.
 const maxWritten = 10
 
-// watch collects the keys that clients write. It is safe for concurrent use.
-type watch struct {
-	mu      sync.Mutex
-	written map[dbKey]bool // nil until Watch
-}
-
 // Watch forgets the keys that clients have written so far, and notes those that they write from now on.
 func (c *Copier) Watch() {
-	c.watch.mu.Lock()
-	defer c.watch.mu.Unlock()
-	c.watch.written = map[dbKey]bool{}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.written = map[dbKey]bool{}
 }
 
 // Note counts keys of a database as written, and reports whether the watch has room for more.
 func (c *Copier) Note(db int, keys ...string) (hasRoom bool) {
-	c.watch.mu.Lock()
-	defer c.watch.mu.Unlock()
-	for written := c.watch.written; written != nil && len(written) < maxWritten; keys = keys[1:] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for written := c.written; written != nil && len(written) < maxWritten; keys = keys[1:] {
 		if len(keys) == 0 {
 			return true
 		}
@@ -41,9 +34,9 @@ func (c *Copier) Note(db int, keys ...string) (hasRoom bool) {
 
 // Written names the first keys that clients have written since Watch.
 func (c *Copier) Written() (names []string) {
-	c.watch.mu.Lock()
-	defer c.watch.mu.Unlock()
-	for k := range c.watch.written {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for k := range c.written {
 		names = append(names, verify.Example{DB: k.db, Key: k.key}.String())
 	}
 	slices.Sort(names)

@@ -65,7 +65,7 @@ func (w *worker) connect(source *deployment.Primary, targets []*deployment.Prima
 	w.targets = nil
 	for _, primary := range targets {
 		if primary.Slots.Overlaps(source.Slots) {
-			w.targets = append(w.targets, newTarget(w, primary, w.activities[primary.Addr]))
+			w.targets = append(w.targets, newTarget(w, primary))
 		}
 	}
 }
