@@ -32,8 +32,8 @@ const (
 // from failovers. Its proof shows that the copy is complete.
 type liveCopy struct {
 	*job
-	copier    *copier.Copier
-	proof     proof
+	copier *copier.Copier
+	proof
 	scans     bool // the method is byScan
 	byPasses  bool // the proof is a scanProof
 	replays   bool // the targets are in import-mode
@@ -49,7 +49,7 @@ type liveCopy struct {
 type proof interface {
 	prepare(context.Context) error     // comes before each start of the copier
 	check(context.Context) error       // fails if the proof no longer holds; both sides have just been rechecked
-	compare(context.Context) error     // compares the data while clients write
+	compareCopy(context.Context) error // compares the data while clients write
 	conclude(context.Context) error    // see method
 	beforeFence(context.Context) error // does what can be done while clients still write
 	behindFence(context.Context) error // completes the copy once writes have stopped
@@ -83,10 +83,6 @@ func (c *liveCopy) stop() error {
 	return nil
 }
 
-func (c *liveCopy) conclude(ctx context.Context) error { return c.proof.conclude(ctx) }
-
-func (c *liveCopy) summary() string { return c.proof.summary() }
-
 func (c *liveCopy) copy(ctx context.Context) error { return c.recover(ctx, c.start(ctx)) }
 
 // start starts or continues the copier, and waits until the copy has been compared.
@@ -114,7 +110,7 @@ func (c *liveCopy) start(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.proof.compare(ctx)
+	return c.proof.compareCopy(ctx)
 }
 
 // awaitSnapshots waits until the copier has caught up, and shows its progress.

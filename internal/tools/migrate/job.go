@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/report"
 	"sigrun/internal/tools/shared/verify"
 )
@@ -144,7 +145,7 @@ func (j *job) reportGaps(step Step, gaps verify.Gaps) error {
 		}
 	}
 	if len(problems) > 0 {
-		return ErrIncomplete
+		return remote.Markf(ErrIncomplete, "a PROBLEM has ended the run")
 	}
 	return nil
 }

@@ -55,11 +55,11 @@ func (j *job) run(ctx context.Context) error {
 		return err
 	}
 	src, dst := j.source.primaries[0].info, j.target.primaries[0].info
-	j.tookOver = j.lastCutOver.shows(src, dst)
+	hasLostAll := j.target.sum(client.Info.Keys) == 0 && j.source.sum(client.Info.Keys) > 0
+	j.tookOver = j.lastCutOver.shows(src, dst) && !hasLostAll
 	j.swaps = j.source.found.IsSingle() && src.Follows(dst) && !dst.IsReplica()
 	isOpen := func(s *serverFacts) bool { return !isRetired(s) }
-	hasLostAll := j.target.sum(client.Info.Keys) == 0 && j.source.sum(client.Info.Keys) > 0
-	if j.swaps || j.tookOver && !j.source.any(isOpen) && !hasLostAll {
+	if j.swaps || j.tookOver && !j.source.any(isOpen) {
 		return j.repeatFinish(ctx)
 	}
 	if err := j.refuseSecondRun(ctx); err != nil {
@@ -73,9 +73,6 @@ func (j *job) run(ctx context.Context) error {
 	}
 	if !j.options.CheckOnly {
 		return j.move(ctx, report, reopened)
-	}
-	if err := j.copySetUp(ctx); err != nil {
-		return err
 	}
 	j.say(Done, "The checks passed for %v. No data was changed.", j.source.found)
 	return nil
@@ -136,7 +133,7 @@ func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, erro
 // move takes all steps that change something, and undoes what was only meant for the time of the run.
 func (j *job) move(ctx context.Context, report *Report, reopened *fence) error {
 	j.swaps, j.tookOver = report.Method == byReplication, false
-	m, err := j.prepare(ctx, report)
+	m, err := j.newMethod(ctx, report)
 	if err == nil {
 		err = j.copyAndCutOver(ctx, m)
 	}
@@ -166,7 +163,8 @@ func (j *job) move(ctx context.Context, report *Report, reopened *fence) error {
 	return nil
 }
 
-func (j *job) prepare(ctx context.Context, report *Report) (method, error) {
+// newMethod prepares both sides, and returns the way to move the data.
+func (j *job) newMethod(ctx context.Context, report *Report) (method, error) {
 	if err := inTurn(ctx, j.tryToSave, j.copySetUp, j.prepareTarget); err != nil {
 		return nil, err
 	}

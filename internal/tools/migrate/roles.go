@@ -91,19 +91,20 @@ func (j *job) whoIsInCharge(ctx context.Context) string {
 	const patience = 10 * time.Second
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
+	stopsWrites := j.stopsWrites() // by the facts, which writeState drops
 	var states [2]string
 	_ = deployment.Each(ctx, j.sides(), func(ctx context.Context, i int, s *side) error {
 		states[i] = s.writeState(ctx)
 		return nil
 	})
 	verdict := "Neither side is known to be"
-	if !j.tookOver && states[0] == takesWrites {
+	switch {
+	case states[0] == takesWrites && !j.tookOver:
 		verdict = "The source is"
-	} else if states[1] == takesWrites && (j.tookOver || j.swaps && j.source.follows(j.target)) {
+	case states[0] == takesWrites && stopsWrites, states[1] != takesWrites:
+	case j.tookOver, j.swaps && j.source.primaries[0].info.Follows(j.target.primaries[0].info):
 		verdict = "The target is"
 	}
 	return fmt.Sprintf("%s in charge: the source %s %s, and the target %s %s",
 		verdict, j.source.name(), states[0], j.target.name(), states[1])
 }
-
-func (s *side) follows(other *side) bool { return s.primaries[0].info.Follows(other.primaries[0].info) }

@@ -45,8 +45,8 @@ func (s *scanProof) prepare(context.Context) error {
 	return nil
 }
 
-// compare makes the first passes, while clients still write. It does not demand that both sides become equal.
-func (s *scanProof) compare(ctx context.Context) error {
+// compareCopy makes the first passes, while clients still write. It does not demand that both sides become equal.
+func (s *scanProof) compareCopy(ctx context.Context) error {
 	_, err := s.converge(ctx, Copying, copyPasses)
 	if refusal := s.copier.Stats().RuleRefusal; err == nil && refusal != nil {
 		s.out(Copying).Warn("%v", refusal)

@@ -80,7 +80,7 @@ func (s *streamProof) check(ctx context.Context) error {
 	return nil
 }
 
-func (s *streamProof) compare(ctx context.Context) (err error) {
+func (s *streamProof) compareCopy(ctx context.Context) (err error) {
 	if _, err := s.copyDefinitions(ctx, Copying); err != nil {
 		return err
 	}

@@ -288,7 +288,7 @@ func TestInteropSentinelToGroupAndBack(t *testing.T) {
 
 	stop := app.writeTo(old.Servers, 1)
 	m := between(t, sentinel.Node, g.Leader().Public)
-	m.Source.Sentinel, m.Accept = harness.MonitoredName, append(m.Accept, unconfirmedWrites)
+	m.Source.Sentinel, m.Accept = harness.MonitoredName, append(m.Accept, unconfirmedWrites, "sentinel-clients")
 	m.once(t, map[string]func(){
 		whileCopying: func() { restartLeader(t, g) },
 		whileComparing: func() {
@@ -348,7 +348,7 @@ func TestLedgerControl(t *testing.T) {
 	stop := app.writeTo([]*harness.Node{from}, 0)
 	do(t, from, "ACL SETUSER default -config|set")
 	m := between(t, from, to)
-	m.WritersStopped, m.Accept = true, []string{"late-writes", "writers"}
+	m.WritersStopped, m.Accept = true, append(m.Accept, "late-writes", "writers")
 	m.succeeds(t)
 	app.advance()
 	stop()

@@ -327,7 +327,7 @@ func TestForgottenWriterOfAManagedSource(t *testing.T) {
 	contains(t, m.endsWith(t, t.Context(), sourceInCharge), `key "k"`, `"late-writes"`)
 }
 
-var managedGaps = []string{"commands", "restart", "unknown-settings"}
+var managedGaps = []string{"commands", "hidden-settings", "memory"}
 
 func TestWayBackIntoAServiceWithoutStatistics(t *testing.T) {
 	t.Parallel()
@@ -383,6 +383,26 @@ func TestSlotMovesOfTheTargetAreNoClient(t *testing.T) {
 	shards.Leader(1).Expect(":2", "EXISTS", "{b}1", "{b}2")
 }
 
+func TestSlotMovesOfAClusterAreNoClient(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun)
+	do(t, from, "SET b v")
+	m := between(t, from, to.Nodes[0])
+	m.onAsk = func() {
+		owner, next := to.Nodes[0], to.Nodes[1]
+		slot := owner.Run("CLUSTER KEYSLOT b").Int()
+		next.Run("CLUSTER SETSLOT %d IMPORTING %s", slot, owner.ID)
+		owner.Run("CLUSTER SETSLOT %d MIGRATING %s", slot, next.ID)
+		owner.Run("MIGRATE %s b 0 60000", next.HostPort())
+		for _, n := range []*harness.Node{next, owner} {
+			n.Run("CLUSTER SETSLOT %d NODE %s", slot, next.ID)
+		}
+		to.Agree()
+	}
+	m.succeeds(t)
+	to.Nodes[1].Expect(":1", "EXISTS", "b")
+}
+
 func TestBusyKeysAreNamedAndAProblem(t *testing.T) {
 	t.Parallel()
 	from, to := sigrun(t), sigrun(t)
@@ -410,4 +430,13 @@ func TestInterruptSaysWhoIsInCharge(t *testing.T) {
 			interrupt()
 		}
 	})
+}
+
+func TestSourceThatIsOpenedAgainLeavesNoSideInCharge(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), sigrun(t)
+	m := between(t, from, to)
+	m.NoWayBack, m.Drain = true, time.Nanosecond
+	m.once(t, map[string]func(){"has taken over": func() { do(t, from, "CONFIG SET min-replicas-to-write 0") }})
+	contains(t, m.endsWith(t, t.Context(), "Neither side is known to be in charge"), "has not lasted")
 }
