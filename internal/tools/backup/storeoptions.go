@@ -60,7 +60,7 @@ func (o *storeOptions) open(location string) (err error) {
 	case cmdline.MayBeSecret(o.Name):
 		return cmdline.Usage("--name cannot be a URL")
 	}
-	o.Out = o.env.Out
+	o.Out, o.s3.Warn = o.env.Out, o.env.Out.Warn
 	if o.Store.Store, err = store.New(location, o.s3); err != nil {
 		return cmdline.Usage("%w", err)
 	}

@@ -133,3 +133,26 @@ func TestKeepInAVersionedBucket(test *testing.T) {
 		})
 	}
 }
+
+func TestThawedBackupIsNotTheNewest(test *testing.T) {
+	t := newTool(test)
+	service, source := t.useFakeS3(s3test.Options{}), harness.Sigrun.Start(t)
+	t.addBackup(source)
+	t.addBackup(source)
+	service.Archive("", true)
+	source.Run("SET later 1")
+	t.addBackup(source)
+	service.Archive("", false)
+	t.wantEqual(source, t.restored())
+}
+
+func TestKeepLeavesAnOldSnapshotInGlacier(test *testing.T) {
+	t := newTool(test)
+	service, source := t.useFakeS3(s3test.Options{}), harness.Sigrun.Start(t)
+	cold := t.addBackup(source)
+	service.Archive(cold+"/shard", true)
+	t.addBackup(source, "--keep", "1")
+	if len(service.Stored(cold)) != 2 {
+		t.Errorf("--keep has left only %v", service.Stored(""))
+	}
+}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -32,6 +34,10 @@ func Begin(ctx context.Context, s Store, name string, now time.Time) (*Backup, e
 	b.Manifest = Manifest{Name: name, Sequence: 1, Time: now.UTC(), Encrypted: s.encrypts()}
 	if len(earlier) > 0 {
 		b.Sequence = earlier[len(earlier)-1].Sequence + 1
+	}
+	// A manifest that cannot be read today may hide any number so far. None of them is as high as the time.
+	if slices.ContainsFunc(Named(others, ""), func(o *Backup) bool { return errors.Is(o.Problem, ErrDenied) }) {
+		b.Sequence = max(b.Sequence, now.UnixMilli())
 	}
 	return b, nil
 }
