@@ -50,9 +50,9 @@ type supervisor struct {
 func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) error {
 	j.Name, j.segmentTime = j.name(), segmentTime
 	var earlier history
-	err := j.awaitStore(ctx, func(ctx context.Context) error {
-		backups, err := archive.List(ctx, j.Store)
-		if err == nil {
+	var backups []*archive.Backup
+	err := j.awaitStore(ctx, func(ctx context.Context) (err error) {
+		if backups, err = archive.List(ctx, j.Store); err == nil {
 			earlier, err = readHistory(ctx, j.Store, j.Name, backups)
 		}
 		return err
@@ -60,7 +60,7 @@ func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) er
 	if err != nil {
 		return err
 	}
-	if err := j.Store.CheckEncryption(earlier.backups); err != nil {
+	if err := j.Store.CheckEncryption(backups, j.Name); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)

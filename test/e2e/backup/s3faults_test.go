@@ -156,3 +156,12 @@ func TestKeepLeavesAnOldSnapshotInGlacier(test *testing.T) {
 		t.Errorf("--keep has left only %v", service.Stored(""))
 	}
 }
+
+func TestNoPlainBackupFollowsEncryptedOnesInGlacier(test *testing.T) {
+	t := newTool(test)
+	service, source := t.useFakeS3(s3test.Options{}), harness.Sigrun.Start(t)
+	key, _ := t.newKey()
+	t.addBackup(source, "--recipient", key.Recipient().String())
+	service.Archive("", true)
+	t.backup(source.Addr).ends(1, "pass --recipient")
+}

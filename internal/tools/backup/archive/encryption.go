@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -81,15 +82,24 @@ func readKeyFile(files vfs.FS, path string) (string, error) {
 
 func (s Store) encrypts() bool { return len(s.recipients) > 0 }
 
-// CheckEncryption fails if s would write plain files after an encrypted backup, because that is most likely a
-// forgotten option. backups are those of one name, the oldest first.
-func (s Store) CheckEncryption(backups []*Backup) error {
-	if len(backups) == 0 || s.encrypts() {
-		return nil
+// CheckEncryption fails if s would write plain files after an encrypted backup with the name, because that is most
+// likely a forgotten option. backups come from List. A later one whose manifest cannot be read may have any name.
+func (s Store) CheckEncryption(backups []*Backup, name string) error {
+	newest := new(Backup)
+	if named := Named(backups, name); len(named) > 0 {
+		newest = named[len(named)-1]
 	}
-	if newest := backups[len(backups)-1]; newest.Encrypted {
+	isEncrypted := func(f store.File) bool { return strings.HasSuffix(f.Name, encryptedSuffix) }
+	mayBeNewest := func(b *Backup) bool {
+		return errors.Is(b.Problem, ErrDenied) && b.Time.After(newest.Time) && slices.ContainsFunc(b.files, isEncrypted)
+	}
+	switch {
+	case s.encrypts():
+	case newest.Encrypted:
 		return fmt.Errorf("the backups of %s are encrypted; pass --recipient, or choose another --name for plain ones",
-			newest.Name)
+			name)
+	case slices.ContainsFunc(Named(backups, ""), mayBeNewest):
+		return fmt.Errorf("%s has encrypted backups; pass --recipient, or choose another store for plain ones", s)
 	}
 	return nil
 }

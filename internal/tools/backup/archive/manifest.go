@@ -47,7 +47,7 @@ var (
 	ErrUnfinished = errors.New("unfinished")
 	ErrDamaged    = errors.New("damaged")
 	ErrNewer      = errors.New("written by a later release")
-	ErrDenied     = errors.New("not readable for this user")
+	ErrDenied     = errors.New("not readable")
 )
 
 // Manifest describes a backup.
@@ -236,5 +236,3 @@ func isOurs(name string) bool {
 	_, _ = fmt.Sscanf(name, shardFile, &number) // on a parse error, the comparison below fails
 	return name == manifestFile || name == fmt.Sprintf(shardFile, number)
 }
-
-func isHex(text string) bool { return text != "" && strings.Trim(text, "0123456789abcdef") == "" }

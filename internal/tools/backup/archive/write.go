@@ -26,13 +26,12 @@ func Begin(ctx context.Context, s Store, name string, now time.Time) (*Backup, e
 	if err != nil {
 		return nil, err
 	}
-	earlier := Named(others, name)
-	if err := s.CheckEncryption(earlier); err != nil {
+	if err := s.CheckEncryption(others, name); err != nil {
 		return nil, err
 	}
 	b := &Backup{ID: newID(now), store: s}
 	b.Manifest = Manifest{Name: name, Sequence: 1, Time: now.UTC(), Encrypted: s.encrypts()}
-	if len(earlier) > 0 {
+	if earlier := Named(others, name); len(earlier) > 0 {
 		b.Sequence = earlier[len(earlier)-1].Sequence + 1
 	}
 	// A manifest that cannot be read today may hide any number so far. None of them is as high as the time.
