@@ -14,11 +14,12 @@ func TestMigrateStatuses(t *testing.T) {
 	from, to := testkit.StartSigrun(t), testkit.StartSigrun(t, "--requirepass", "secret")
 	from.Do("SET", "k", "v")
 	urls := from.Addr + " redis://" + to.Addr
+	move := "migrate --scan --accept restart " + urls // the source has no config file
 
 	sigrun.expect(t, "", "migrate verify --json "+urls, 1, `"reason":"missing on the target"`)
-	sigrun.expect(t, "", "migrate "+urls+" --scan", 3, "Cut over now?") // nobody answers
-	sigrun.expect(t, "", "migrate --scan --yes "+urls, 2, "Pass --replace")
-	sigrun.expect(t, "", "migrate --scan --yes --replace --drain 0 "+urls, 0, to.Addr+" is the primary")
+	sigrun.expect(t, "", move, 3, "Cut over now?") // nobody answers
+	sigrun.expect(t, "", move+" --yes", 2, "Pass --replace")
+	sigrun.expect(t, "", move+" --yes --replace --drain 0", 0, to.Addr+" is the primary")
 	sigrun.expect(t, "", "migrate verify "+urls, 0, "No differences")
 }
 

@@ -21,7 +21,7 @@ func TestHangUpsLetAToolCleanUp(t *testing.T) {
 	port := harness.FreePort(t)
 	up := harness.StartTool(t, nil, testkit.SigrunBinary(t), "cluster", "up", "--shards", "1", "--replicas", "0",
 		"--port", port+"@"+harness.FreePort(t), "--dir", t.TempDir())
-	up.Await("Starting 1 node", 1)
+	up.Await("The cluster is ready", 1)
 	go func() {
 		for up.Cmd.Process.Signal(syscall.SIGHUP) == nil { // until it has been awaited
 		}

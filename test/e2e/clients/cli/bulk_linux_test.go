@@ -36,7 +36,7 @@ func TestBulkDeleteAsksAndStops(t *testing.T) {
 	same(t, "keys", server.Do("DBSIZE").Text, fmt.Sprint(keys))
 
 	// With its pauses, the whole deletion would take more than five seconds.
-	rest := converse("--delete --prefix key:7 -i 0.005", [2]string{"[y/N] ", "y\n"}, [2]string{"to stop.", ctrlC})
+	rest := converse("--delete --prefix key:7 -i 0.005", [2]string{"[y/N] ", "y\n"}, [2]string{"keys/s", ctrlC})
 	contains(t, rest, fmt.Sprintf("Deleted %d key", keys-server.Do("DBSIZE").Int()))
 	contains(t, rest, "stopped by Ctrl-C")
 }
