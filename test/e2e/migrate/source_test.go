@@ -76,6 +76,9 @@ func TestCutOverSurvivesRestartsThereAndBack(t *testing.T) {
 			refusesWrites(t, from)
 			inCharge(t, to)
 			to.Expect(":1", "EXISTS", key)
+			if from.Info("replication")["role"] == "slave" {
+				from.AwaitLink()
+			}
 			from, to = to, from
 		}
 		contains(t, from.Run("CONFIG GET min-replicas-max-lag").String(), `"0"`)
