@@ -1,9 +1,13 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"sync"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/scripts"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/settings"
@@ -65,18 +69,30 @@ func persist(ctx context.Context, p *server, gaps verify.Gaps) error {
 // copyScripts loads the source's cached scripts into the target. A failure is only a warning, because the cache is
 // empty after any restart too.
 func (j *job) copyScripts(ctx context.Context) {
-	sources := j.source.endpoints()[:len(j.source.primaries)]
-	cache, err := scripts.Collect(ctx, sources, j.options.ScriptWatch)
-	var copied int
-	if err == nil {
-		copied, err = scripts.Load(ctx, j.target.endpoints(), cache)
+	var mu sync.Mutex
+	all := scripts.Cache{Bodies: map[string]string{}}
+	err := inParallel(j.source.primaries, func(p *server) error {
+		cache, err := scripts.Collect(ctx, p.Conn, j.options.ScriptWatch)
+		mu.Lock()
+		defer mu.Unlock()
+		maps.Copy(all.Bodies, cache.Bodies)
+		all.Unknown = max(all.Unknown, cache.Unknown)
+		return err
+	})
+	if len(all.Bodies) > 0 {
+		err = cmp.Or(err, inParallel(j.target.endpoints(), func(endpoint client.Endpoint) error {
+			conn := j.target.To(endpoint)
+			defer conn.Close()
+			return all.Load(ctx, conn)
+		}))
 	}
+	copied := len(all.Bodies)
 	switch {
 	case err != nil:
 		j.say(CuttingOver, "warning: Cannot copy the cached scripts: %v", err)
-	case cache.Unknown > 0:
+	case all.Unknown > 0:
 		j.say(CuttingOver, "Copied %d cached scripts. The source does not reveal the other %d, which no client has "+
-			"run just now. Clients have to load those again when they get NOSCRIPT.", copied, cache.Unknown)
+			"run just now. Clients have to load those again when they get NOSCRIPT.", copied, all.Unknown)
 	case copied > 0:
 		j.say(CuttingOver, "Copied all %d cached scripts.", copied)
 	}

@@ -16,12 +16,10 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
-	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/remote"
 )
 
 const (
-	timeout      = 30 * time.Second // how long a server may stay silent
 	pollInterval = 50 * time.Millisecond
 	maxScripts   = 5000 // an application that puts its values into the body has no end of scripts
 )
@@ -29,61 +27,51 @@ const (
 // Cache is what Collect has found.
 type Cache struct {
 	Bodies map[string]string // by SHA-1, in lower-case hex
-	// Unknown is the number of cached scripts that were not found, on the source that has the most of them.
+	// Unknown is the number of cached scripts that were not found.
 	Unknown int
 }
 
-// Collect finds the scripts that the sources have cached. While some are unknown it watches the sources with MONITOR,
-// for limit at most. It changes nothing. A source that refuses SLOWLOG, MONITOR or SCRIPT SHOW is no error.
-func Collect(ctx context.Context, sources []client.Endpoint, limit time.Duration) (Cache, error) {
-	c := collector{Cache: Cache{Bodies: map[string]string{}}, hints: map[string]string{}}
-	for _, endpoint := range sources {
-		conn := &remote.Conn{Endpoint: endpoint, Timeout: timeout}
-		defer conn.Close()
-		c.sources = append(c.sources, conn)
+// Collect finds the scripts that a server has cached. While some are unknown it watches the server with MONITOR, for
+// limit at most. It changes nothing. A server that refuses SLOWLOG, MONITOR or SCRIPT SHOW is no error.
+func Collect(ctx context.Context, server *remote.Conn, limit time.Duration) (Cache, error) {
+	c := collector{Cache: Cache{Bodies: map[string]string{}}, server: server, hints: map[string]string{}}
+	const entries, argvIndex = "1024", 3
+	log, _ := server.Do(ctx, "SLOWLOG", "GET", entries) // update notices a failed connection
+	for _, entry := range log.Elems {
+		var argv [][]byte
+		for _, arg := range entry.At(argvIndex).Elems {
+			argv = append(argv, []byte(arg.Text))
+		}
+		c.note(argv)
 	}
-
 	if err := c.update(ctx); err != nil || c.Unknown == 0 {
 		return c.Cache, err
 	}
-	if err := c.readSlowLogs(ctx); err != nil || c.Unknown == 0 {
-		return c.Cache, err
+
+	watching, stop := context.WithTimeout(ctx, limit)
+	var monitor sync.WaitGroup
+	defer monitor.Wait()
+	defer stop()
+	monitor.Go(func() {
+		defer stop()
+		c.monitor(watching, server.Clone())
+	})
+	for {
+		hasTime := clock.SleepContext(watching, pollInterval)
+		if err := c.update(ctx); err != nil || c.Unknown == 0 || !hasTime {
+			return c.Cache, err
+		}
 	}
-	err := c.watch(ctx, limit)
-	return c.Cache, err
 }
 
-// Load loads the scripts into each target, and returns how many of them all targets have taken. A script that a target
-// refuses does not stop the others, and the error names the first such script.
-func Load(ctx context.Context, targets []client.Endpoint, cache Cache) (copied int, err error) {
-	shas := slices.Sorted(maps.Keys(cache.Bodies))
-	if len(shas) == 0 {
-		return 0, nil
-	}
+// Load loads the scripts into a server. A script that it refuses does not stop the others.
+func (c Cache) Load(ctx context.Context, server *remote.Conn) error {
 	var loads []remote.Command
-	for _, sha := range shas {
-		loads = append(loads, remote.Command{"SCRIPT", "LOAD", cache.Bodies[sha]})
+	for _, body := range c.Bodies {
+		loads = append(loads, remote.Command{"SCRIPT", "LOAD", body})
 	}
-
-	refusals := map[string]error{}
-	for _, endpoint := range targets {
-		conn := remote.Conn{Endpoint: endpoint, Timeout: timeout}
-		replies, err := conn.Pipeline(ctx, loads...)
-		conn.Close()
-		if err != nil {
-			return 0, err
-		}
-		for i, reply := range replies {
-			if reply.Err != nil {
-				refusals[shas[i]] = reply.Err
-			}
-		}
-	}
-	if len(refusals) > 0 {
-		first := slices.Min(slices.Collect(maps.Keys(refusals)))
-		err = fmt.Errorf("cannot load script %s: %w", first, refusals[first])
-	}
-	return len(shas) - len(refusals), err
+	_, err := server.DoAll(ctx, loads...)
+	return err
 }
 
 // Named returns the script that a command runs or loads, or two empty strings. The body is empty if the command has
@@ -103,7 +91,7 @@ func Named(argv [][]byte) (sha, body string) {
 
 type collector struct {
 	Cache
-	sources []*remote.Conn
+	server *remote.Conn
 
 	mu    sync.Mutex
 	hints map[string]string // the results of Named since the last update
@@ -119,49 +107,8 @@ func (c *collector) note(argv [][]byte) {
 	}
 }
 
-func (c *collector) readSlowLogs(ctx context.Context) error {
-	const entries, argvIndex = "1024", 3
-	for _, source := range c.sources {
-		log, err := source.Do(ctx, "SLOWLOG", "GET", entries)
-		if err != nil && !remote.Refused(err) {
-			return err
-		}
-		for _, entry := range log.Elems {
-			var argv [][]byte
-			for _, arg := range entry.At(argvIndex).Elems {
-				argv = append(argv, []byte(arg.Text))
-			}
-			c.note(argv)
-		}
-	}
-	return c.update(ctx)
-}
-
-// watch monitors the sources until no script is unknown, limit has passed, or no monitor is left.
-func (c *collector) watch(ctx context.Context, limit time.Duration) error {
-	watching, stop := context.WithTimeout(ctx, limit)
-	var monitors sync.WaitGroup
-	defer monitors.Wait()
-	defer stop()
-	for _, source := range c.sources {
-		monitors.Go(func() { c.monitor(watching, source.Endpoint) })
-	}
-	go func() {
-		monitors.Wait()
-		stop()
-	}()
-
-	for {
-		hasTime := clock.SleepContext(watching, pollInterval)
-		if err := c.update(ctx); err != nil || c.Unknown == 0 || !hasTime {
-			return err
-		}
-	}
-}
-
 // monitor ignores failures, because Unknown tells what they have cost.
-func (c *collector) monitor(ctx context.Context, source client.Endpoint) {
-	conn := remote.Conn{Endpoint: source, Timeout: timeout}
+func (c *collector) monitor(ctx context.Context, conn *remote.Conn) {
 	defer conn.Close()
 	if conn.StartMonitor(ctx) != nil {
 		return
@@ -173,7 +120,7 @@ func (c *collector) monitor(ctx context.Context, source client.Endpoint) {
 	})
 }
 
-// update keeps those hints that a source has in its cache, and counts the unknown scripts anew. The other hints are
+// update keeps those hints that the server has in its cache, and counts the unknown scripts anew. The other hints are
 // scripts that did not compile, that were evicted, or that the slow log has cut short.
 func (c *collector) update(ctx context.Context) error {
 	c.mu.Lock()
@@ -181,52 +128,29 @@ func (c *collector) update(ctx context.Context) error {
 	c.hints = map[string]string{}
 	c.mu.Unlock()
 	maps.Copy(candidates, c.Bodies)
+	clear(c.Bodies)
 
-	unknown := 0
-	for _, source := range c.sources {
-		info, err := source.Info(ctx, "memory")
-		if err != nil {
-			return err
-		}
-		found, err := c.keepCached(ctx, source, candidates)
-		if err != nil {
-			return err
-		}
-		unknown = max(unknown, int(info.Int("number_of_cached_scripts"))-found)
-	}
-	c.Unknown = unknown
-	return nil
-}
-
-// keepCached adds to Bodies the candidates that source has cached, and counts them. It fills in missing bodies.
-func (c *collector) keepCached(
-	ctx context.Context, source *remote.Conn, candidates map[string]string,
-) (found int, err error) {
 	shas := slices.Collect(maps.Keys(candidates))
-	if len(shas) == 0 {
-		return 0, nil
-	}
-	cached, err := source.Do(ctx, append(remote.Command{"SCRIPT", "EXISTS"}, shas...)...)
+	cached, err := c.server.Pipeline(ctx, slices.Concat([]string{"SCRIPT", "EXISTS"}, shas, []string{"none"}))
 	if err != nil {
-		return 0, err
+		return err
 	}
 	for i, sha := range shas {
-		if cached.At(i).Int() == 0 {
+		if cached[0].At(i).Int() == 0 || len(c.Bodies) == maxScripts {
 			continue
 		}
 		if candidates[sha] == "" {
-			if candidates[sha], err = Show(ctx, source, sha); err != nil {
-				return 0, err
+			if candidates[sha], err = Show(ctx, c.server, sha); err != nil {
+				return err
 			}
 		}
-		if candidates[sha] != "" && len(c.Bodies) < maxScripts {
+		if candidates[sha] != "" {
 			c.Bodies[sha] = candidates[sha]
 		}
-		if c.Bodies[sha] != "" {
-			found++
-		}
 	}
-	return found, nil
+	info, err := c.server.Info(ctx, "memory")
+	c.Unknown = max(int(info.Int("number_of_cached_scripts"))-len(c.Bodies), 0)
+	return err
 }
 
 // Show returns the body of a cached script, or "" if the server does not have it or will not say.

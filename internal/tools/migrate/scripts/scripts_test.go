@@ -11,14 +11,14 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/test/harness"
 )
 
-func endpoints(nodes ...*harness.Node) (list []client.Endpoint) {
-	for _, n := range nodes {
-		list = append(list, client.Endpoint{Addr: n.Addr})
-	}
-	return list
+func connect(n *harness.Node) *remote.Conn {
+	conn := &remote.Conn{Endpoint: client.Endpoint{Addr: n.Addr}, Timeout: time.Minute}
+	n.T().Cleanup(conn.Close)
+	return conn
 }
 
 // keepRunning repeats commands until the test ends.
@@ -47,16 +47,15 @@ func TestCollectEndsOnceAllAreFound(t *testing.T) {
 	keepRunning(t, source, []string{"EVALSHA", strings.ToUpper(sha), "0"}, []string{"EVAL", "return 3", "0"},
 		[]string{"EVAL", "not lua", "0"}, []string{"EVALSHA", strings.Repeat("0", 40), "0"})
 
-	cache, err := Collect(t.Context(), endpoints(source), time.Hour)
+	cache, err := Collect(t.Context(), connect(source), time.Hour)
 	testkit.NoError(t, err)
 	bodies := slices.Sorted(maps.Values(cache.Bodies))
 	if !slices.Equal(bodies, []string{long, "return 2", "return 3"}) || cache.Unknown != 0 {
 		t.Fatalf("found %.20q, and %d are unknown", bodies, cache.Unknown)
 	}
-	copied, err := Load(t.Context(), endpoints(target), cache)
-	if copied != 3 || err != nil || target.Do("EVALSHA", sha, "0").Int() != 2 {
-		t.Errorf("copied %d: %v", copied, err)
-	}
+	testkit.NoError(t, cache.Load(t.Context(), connect(target)))
+	target.ExpectNumber("number_of_cached_scripts", 3)
+	target.Expect(":2", "EVALSHA", sha, "0")
 }
 
 func TestUnusedScriptStaysUnknown(t *testing.T) {
@@ -65,7 +64,7 @@ func TestUnusedScriptStaysUnknown(t *testing.T) {
 		source.Do("SCRIPT", "LOAD", "return 1")
 		source.Do("ACL", "SETUSER", "default", rule)
 		limit := map[string]time.Duration{"+@all": time.Millisecond, "-@admin": time.Hour}[rule]
-		cache, err := Collect(t.Context(), endpoints(source), limit)
+		cache, err := Collect(t.Context(), connect(source), limit)
 		if len(cache.Bodies) != 0 || cache.Unknown != 1 || err != nil {
 			t.Errorf("%s: %+v, %v; want one unknown script", name, cache, err)
 		}
@@ -76,7 +75,7 @@ func TestRedisGivesOnlyTheBodiesThatClientsSend(t *testing.T) {
 	source := harness.Redis70.Start(t, "slowlog-log-slower-than 0")
 	source.Do("EVAL", "return 1", "0")
 	source.Do("EVALSHA", source.Do("SCRIPT", "LOAD", "return 2 --"+strings.Repeat("x", 500)).Text, "0")
-	cache, err := Collect(t.Context(), endpoints(source), time.Millisecond)
+	cache, err := Collect(t.Context(), connect(source), time.Millisecond)
 	if len(cache.Bodies) != 1 || cache.Unknown != 1 || err != nil {
 		t.Errorf("%+v, %v; want one script found and one unknown", cache, err)
 	}
@@ -84,8 +83,9 @@ func TestRedisGivesOnlyTheBodiesThatClientsSend(t *testing.T) {
 
 func TestLoadGoesOnAfterARefusal(t *testing.T) {
 	cache := Cache{Bodies: map[string]string{"a": "not lua", "b": "return 1"}}
-	copied, err := Load(t.Context(), endpoints(harness.Sigrun.Start(t)), cache)
-	if copied != 1 || err == nil || !strings.Contains(err.Error(), "script a") {
-		t.Errorf("copied %d: %v; want 1, and an error about the other", copied, err)
+	target := harness.Sigrun.Start(t)
+	if err := cache.Load(t.Context(), connect(target)); !remote.Refused(err) {
+		t.Errorf("got %v, want a refusal", err)
 	}
+	target.ExpectNumber("number_of_cached_scripts", 1)
 }
