@@ -64,7 +64,7 @@ func (j *job) roomToGoOn(ctx context.Context) (free int64, err error) {
 		if p.info.Int("maxmemory") == 0 || !j.options.Selection.IsAll() {
 			return math.MaxInt64, nil
 		}
-		info, err := p.Info(ctx, "default")
+		info, err := p.Info(ctx, "everything")
 		if err != nil {
 			return 0, err
 		}
@@ -114,6 +114,9 @@ func (c *checker) memory(ctx context.Context) error {
 		}
 		for _, survey := range c.surveys {
 			data += c.shareOf(survey, to)
+		}
+		if info.Follows(c.source.primaries[0].info) { // it has the data already
+			data = dataMemory(info) + info.ColdBytes()
 		}
 		hidesSize := c.source.any(func(s *serverFacts) bool { return s.info["used_memory"] == "" })
 		if info["maxmemory"] == "" || hidesSize && info["maxmemory"] != "0" {

@@ -146,9 +146,11 @@ func (c *commandLine) withStatus(err error) error {
 // gapNames are the fixed names for --accept, which shells offer.
 var gapNames = []string{
 	"commands", "evictions", "failed-commands", "fewer-keys", "open-buckets", "skipped-modules", "stream-producers",
-	"clocks", "definitions", "modules", "sentinels", "way-back", memoryGap, roomGap, sentinelClientsGap, unsavedGap,
-	verify.FunctionsGap, definitions.Details, string(settings.Access), string(settings.Persistence),
-	string(settings.Replication), string(settings.Eviction), string(settings.Unknown),
+	"clocks", "definitions", "modules", "sentinels", "way-back", memoryGap, roomGap, unsavedGap,
+	sentinelNameGap, sentinelPasswordGap, verify.FunctionsGap, definitions.Details,
+	string(settings.Access), string(settings.Persistence), string(settings.Replication), string(settings.Eviction),
+	string(settings.Unknown), restartGap, lateGap, lossGap, "unrecorded", "writable",
+	"writers", settingsGap,
 }
 
 // defineComparing adds the options that a move shares with verify.

@@ -11,32 +11,35 @@ import (
 	"sigrun/internal/tools/shared/verify"
 )
 
-const sentinelClientsGap = "sentinel-clients"
+// The names of the gaps for applications that would not find the target's primary.
+const sentinelNameGap, sentinelPasswordGap = "sentinel-name", "sentinel-password"
 
 // checkSentinelClients asks a target that answers Sentinel clients for its primary, as the source's applications would.
 // getsPassword says that the target is about to get the source's.
 func (j *job) checkSentinelClients(ctx context.Context, gaps verify.Gaps, getsPassword bool) error {
-	name, isGroup := j.source.Sentinel, j.target.primaries[0].info.InGroup()
+	name, first := j.source.Sentinel, j.target.primaries[0]
+	const otherName = "Applications ask Sentinel for %q, and the target answers only to %q. "
 	switch {
 	case name == "":
-	case isGroup:
-		if known := j.target.primaries[0].setting("quorum-name"); known != name {
-			addTo(gaps, sentinelClientsGap, fmt.Sprintf("Applications ask Sentinel for %q, and the group answers "+
-				"only to %q. Set quorum-name %[1]s on each member.", name, known))
+		return nil
+	case !first.info.InGroup():
+		if cmp.Or(j.target.Sentinel, name) != name {
+			gaps[sentinelNameGap] = fmt.Sprintf(otherName+"Have it monitored as %[1]s.", name, j.target.Sentinel)
 		}
-		conn := j.source.AtSentinel(j.target.primaries[0].Endpoint)
-		defer conn.Close()
-		err := conn.Open(ctx)
-		if remote.MayBeFailover(err) {
-			return err
-		}
-		if err != nil || getsPassword && j.source.SentinelPassword != j.source.CurrentPassword() {
-			addTo(gaps, sentinelClientsGap, "A group wants its own password from those who ask it as a Sentinel, "+
-				"which the source's Sentinels do not. Make that your applications' password for Sentinel.")
-		}
-	case j.target.Sentinel != "" && j.target.Sentinel != name:
-		addTo(gaps, sentinelClientsGap, fmt.Sprintf("Applications ask Sentinel for %q, and the target's name is %q. "+
-			"Let the target's Sentinels monitor it as %[1]q.", name, j.target.Sentinel))
+		return nil
+	case first.setting("quorum-name") != name:
+		gaps[sentinelNameGap] = fmt.Sprintf(otherName+"Set quorum-name %[1]s on each member.",
+			name, first.setting("quorum-name"))
+	}
+	conn := j.source.AtSentinel(first.Endpoint)
+	defer conn.Close()
+	err := conn.Open(ctx)
+	if remote.MayBeFailover(err) {
+		return err
+	}
+	if err != nil || getsPassword && j.source.SentinelPassword != j.source.CurrentPassword() {
+		gaps[sentinelPasswordGap] = "Unlike the source's Sentinels, a group wants its own password from those who " +
+			"ask for its primary. When you switch your applications, make that their password for Sentinel too."
 	}
 	return nil
 }

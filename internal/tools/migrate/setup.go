@@ -28,6 +28,7 @@ func (o *Options) copies(d settings.Difference) bool {
 // setUp is how one server of the target differs from the source.
 type setUp struct {
 	*remote.Conn
+	server              *settings.Server
 	differences, toCopy []settings.Difference
 }
 
@@ -47,13 +48,14 @@ func (all setUps) copy(condition func(settings.Difference) bool) bool {
 // targetServers returns the primaries of the target, and then all other servers that get its data and have their own
 // users and settings.
 func (j *job) targetServers() []client.Endpoint {
-	all := j.target.endpoints()
-	if found := j.target.found; j.target.Sentinel == "" && !found.IsCluster() { // which would know their replicas
-		for _, addr := range settings.Replicas(found.Primaries[0].Info) {
-			if !slices.Contains(found.Primaries[0].Members(), addr) {
-				all = append(all, j.target.At(addr))
-			}
-		}
+	all, found := j.target.endpoints(), j.target.found
+	replicas := settings.Replicas(found.Primaries[0].Info)
+	areFollowers := len(replicas) < len(found.Primaries[0].Members())
+	if j.target.Sentinel != "" || found.IsCluster() || areFollowers { // those are known, or share their leader's
+		return all
+	}
+	for _, addr := range replicas {
+		all = append(all, j.target.At(addr))
 	}
 	return all
 }
@@ -61,21 +63,18 @@ func (j *job) targetServers() []client.Endpoint {
 // compareSetUps compares each server of the target with the source's first primary, which is what gets copied. The
 // caller must close the connections. They stay logged in, whatever happens to the users.
 func (j *job) compareSetUps(ctx context.Context, gaps verify.Gaps) (all setUps, err error) {
-	sources := make([]*settings.Server, len(j.source.primaries))
-	for i, p := range j.source.primaries {
-		if sources[i], err = settings.Read(ctx, p.Conn); err != nil {
-			return nil, err
-		}
+	source, err := settings.Read(ctx, j.source.primaries[0].Conn)
+	if err != nil {
+		return nil, err
 	}
 	first := j.target.primaries[0]
 	options := settings.Options{
-		Resharded: len(sources) != len(j.target.primaries), Shared: !j.options.Selection.IsAll(),
-		SourceFollows: j.chooseMethod() == byReplication, MayLogInAnew: true,
+		Resharded: len(j.source.primaries) != len(j.target.primaries), Shared: !j.options.Selection.IsAll(),
+		SourceFollows: j.chooseMethod() == byReplication, GetsLimit: j.limitsTarget(), MayLogInAnew: true,
 	}
 	for i, endpoint := range j.targetServers() {
 		s, isPrimary := setUp{Conn: j.target.To(endpoint)}, i < len(j.target.primaries)
-		target, err := settings.Read(ctx, s.Conn)
-		if err != nil {
+		if s.server, err = settings.Read(ctx, s.Conn); err != nil {
 			s.Close()
 			if isPrimary {
 				return all, err
@@ -84,19 +83,39 @@ func (j *job) compareSetUps(ctx context.Context, gaps verify.Gaps) (all setUps, 
 			continue
 		}
 		options.InMigration = isPrimary && (first.info.IsReplica() || first.setting(importMode) == "yes")
-		s.differences = settings.Compare(sources[0], target, options)
-		followsFirst := i > 0 && isPrimary && first.info.InGroup() // groups that are shards share all changes
+		s.differences = settings.Compare(source, s.server, options)
+		followsFirst := i > 0 && s.server.InGroup() // members and shards share all changes
 		s.toCopy = slices.DeleteFunc(slices.Clone(s.differences), func(d settings.Difference) bool {
 			return followsFirst || !j.options.copies(d)
 		})
-		if i == 0 {
-			for _, source := range sources[1:] {
-				s.differences = append(s.differences, settings.Compare(source, target, options)...)
-			}
-		}
 		all = append(all, s)
 	}
-	return all, nil
+	return all, j.compareOtherSources(ctx, all, options)
+}
+
+// compareOtherSources adds the differences from the source's other primaries, and from replicas that keep the files in
+// place of their primary. None of those can be copied.
+func (j *job) compareOtherSources(ctx context.Context, all setUps, options settings.Options) error {
+	for i, endpoint := range j.source.endpoints()[1:] {
+		s, isPrimary := &all[0], i+1 < len(j.source.primaries)
+		if !isPrimary {
+			s = &all[len(all)-1] // a replica, if the target has one
+		}
+		conn := j.source.To(endpoint)
+		source, err := settings.Read(ctx, conn)
+		conn.Close()
+		if err != nil && isPrimary {
+			return err
+		} else if err != nil { // a replica that is down protects nothing
+			continue
+		}
+		for _, d := range settings.Compare(source, s.server, options) {
+			if isPrimary || d.Risk == settings.Persistence {
+				s.differences = append(s.differences, settings.Difference{Risk: d.Risk, Text: d.Text})
+			}
+		}
+	}
+	return nil
 }
 
 // addTo adds a sentence to a gap, unless it is there.
@@ -113,10 +132,11 @@ func (j *job) judge(all setUps, gaps verify.Gaps, beforeCopy bool) (warnings []s
 	fixes := map[settings.Risk][]string{}
 	for i, s := range all {
 		for _, d := range s.differences {
-			if slices.Contains(seen, d.Text) || beforeCopy && j.options.copies(d) {
+			isKnown := slices.Contains(seen, d.Text)
+			seen = appendOnce(seen, d.Text)
+			if isKnown || beforeCopy && j.options.copies(d) {
 				continue
 			}
-			seen = append(seen, d.Text)
 			if i > 0 {
 				d.Text = "On " + s.Addr + ": " + d.Text
 			}
@@ -184,6 +204,9 @@ func (c *checker) setUp(ctx context.Context) (err error) {
 		if c.options.CheckOnly && len(s.toCopy) > 0 {
 			c.warn("Without --check, this would be copied: %s.", namesOf(s.toCopy))
 		}
+	}
+	if c.source.Sentinel != "" && c.target.Sentinel == "" && !c.target.primaries[0].info.InGroup() {
+		c.warn("Applications ask Sentinel for %q, and the target has no Sentinel.", c.source.Sentinel)
 	}
 	return c.checkSentinelClients(ctx, c.gaps, c.setUps.copy(needsNewLogin))
 }

@@ -46,8 +46,18 @@ func (j *job) isGoingBack() bool {
 	return j.options.Selection.IsAll() && j.source.any(isLimited) && !j.target.primaries[0].isSigrun()
 }
 
-// prepareTarget sets the limits of the target for the time of the copy.
+// prepareTarget sets the limits of both sides for the time of the copy.
 func (j *job) prepareTarget(ctx context.Context) error {
+	for _, p := range j.source.primaries { // the backlog that the copy begins must not fill the source
+		fitting := (p.info.Int("maxmemory") - dataMemory(p.info)) / 2
+		getsBacklog := !p.isSigrun() && p.noConfig == nil && p.info["repl_backlog_active"] == "0"
+		if getsBacklog && p.info["maxmemory_policy"] == "noeviction" && 0 < fitting &&
+			fitting < p.info.Int("repl_backlog_size") {
+			if err := p.changes.set(ctx, setting{"repl-backlog-size", fmt.Sprint(max(fitting, 1<<20))}); err != nil {
+				return err
+			}
+		}
+	}
 	for _, p := range j.target.primaries {
 		var wanted []setting
 		switch {

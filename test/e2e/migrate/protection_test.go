@@ -82,6 +82,19 @@ func TestPasswordIsCarriedOver(t *testing.T) {
 	}
 }
 
+func TestPasswordIsCarriedOverToAGroup(t *testing.T) {
+	t.Parallel()
+	source, login := closedSource(t, "default")
+	g := group(t)
+	follower := g.Followers()[0]
+	replica := configured(t, harness.Sigrun, "replicaof "+g.Leader().Public.HostPort())
+	replica.AwaitLink()
+	moveNow(t, 0, source, follower.Public.Addr, "--copy-users")
+	requireClosed(t, append(publicPorts(g), follower.Node, replica)...)
+	logInWith(login, follower.Public, replica)
+	reconnects(t, replica, follower.Public)
+}
+
 func TestPasswordIsCarriedOverToShards(t *testing.T) {
 	t.Parallel()
 	source, login := closedSource(t, "mover")
@@ -177,6 +190,12 @@ func TestTargetNeedsReplicasUnlessItIsAGroup(t *testing.T) {
 	moveNow(t, 0, from.Addr, member, "--check --accept restart")
 }
 
+func TestFilesOfAReplicaCount(t *testing.T) {
+	t.Parallel()
+	from := harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun.With("appendonly yes"))
+	contains(t, moveNow(t, 2, from.Nodes[0].Addr, sigrun(t).Addr, "--check --copy-settings"), `--accept "persistence"`)
+}
+
 // The backlog of a Valkey counts toward its maxmemory, but is no data.
 func TestInteropBacklogLeavesRoom(t *testing.T) {
 	t.Parallel()
@@ -203,8 +222,14 @@ func TestInteropBacklogLeavesRoom(t *testing.T) {
 	t.Run("and back", func(t *testing.T) {
 		t.Parallel()
 		old, new := configured(t, harness.Valkey, settings...), configured(t, harness.Sigrun)
-		store(old, 0, 80)
-		moveNow(t, 0, old.Addr, new.Addr)
+		store(old, 0, 90)
+		m := between(t, old, new)
+		m.onAsk = func() {
+			for range 3 {
+				store(old, 0, 80)
+			}
+		}
+		m.succeeds(t)
 		contains(t, moveNow(t, 2, new.Addr, old.Addr), "lower its repl-backlog-size")
 		old.Run("CONFIG SET repl-backlog-size 1mb")
 		moveNow(t, 0, new.Addr, old.Addr)

@@ -103,7 +103,7 @@ func between(t *testing.T, source, target *harness.Node) *migration {
 		m.Accept = []string{"restart"}
 	}
 	m.log = t.Output()
-	m.Accept = append(m.Accept, "access,persistence,replicas,hidden-settings") // see protection_test.go
+	m.Accept = append(m.Accept, "access,persistence,replicas,hidden-settings,sentinel-name") // see protection_test.go
 	m.Out = report.New(m, m)
 	m.Confirm = func() <-chan bool {
 		m.onAsk()

@@ -61,6 +61,7 @@ type Options struct {
 	Resharded     bool // they have different numbers of primaries
 	Shared        bool // other applications use the target, so a copy only adds users that have a password
 	SourceFollows bool // the source will be a replica of the target, and brings its own replicas along
+	GetsLimit     bool // the target will get a maxmemory like the source's anyway
 	InMigration   bool // the target has temporary settings, such as a replicaof that would later replace its data
 	MayLogInAnew  bool // the caller can deal with Difference.NewLogin
 }

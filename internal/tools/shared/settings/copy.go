@@ -71,7 +71,7 @@ func Save(ctx context.Context, target *remote.Conn, differences []Difference) er
 	for _, d := range differences {
 		command := remote.Command{"CONFIG", "REWRITE"}
 		switch s := d.from.target; {
-		case !d.Copyable() || s.info.InGroup(): // a group has the changes in its log
+		case !d.Copyable() || s.InGroup(): // a group has the changes in its log
 			continue
 		case d.commands[0][0] == "ACL" && s.settings["aclfile"].value != "":
 			command = remote.Command{"ACL", "SAVE"}

@@ -112,11 +112,14 @@ func (p pair) risk() Risk {
 	case "stop-writes-on-bgsave-error":
 		return Persistence.when(!p.target.logsWrites() && p.source.settings["save"].value != "" && falls("no", "yes"))
 	case minReplicas:
-		isWeaker := p.to.number() < p.from.number() && !p.target.info.InGroup()
+		isWeaker := p.to.number() < p.from.number() && !p.target.InGroup()
 		return Replication.when(isWeaker || p.target.lacksReplicas(p.to.number()))
 	case "min-replicas-max-lag": // 0 turns the limit off
 		isWeaker := p.from.number() != 0 && (p.to.number() == 0 || p.to.number() > p.from.number())
-		return Replication.when(isWeaker && !p.target.info.InGroup())
+		return Replication.when(isWeaker && !p.target.InGroup())
+	case "maxmemory": // a cache without a limit grows until its machine is full
+		isCache := p.source.settings["maxmemory-policy"].value != "noeviction"
+		return Eviction.when(isCache && p.from.number() > 0 && p.to.number() == 0 && !p.GetsLimit)
 	case "maxmemory-policy": // where one evicts a key, the other refuses a write
 		fromKeys, _, _ := strings.Cut(p.from.value, "-")
 		isLimited := p.source.settings["maxmemory"].number()+p.target.settings["maxmemory"].number() > 0
@@ -185,7 +188,7 @@ const minReplicas = "min-replicas-to-write"
 // useEffectiveValues replaces the values that do not say what the server does for an application.
 func (s *Server) useEffectiveValues() {
 	use := func(name, value string) { s.settings[name] = setting{value, s.settings[name].setter} }
-	if s.info.InGroup() { // its log takes the place of the AOF
+	if s.InGroup() { // its log takes the place of the AOF
 		use("appendonly", "yes")
 		use("appendfsync", "always")
 		use("no-appendfsync-on-rewrite", "no")

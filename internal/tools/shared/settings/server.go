@@ -51,6 +51,9 @@ func Read(ctx context.Context, conn *remote.Conn) (_ *Server, err error) {
 	return s, nil
 }
 
+// InGroup reports whether the server is a member of a quorum group.
+func (s *Server) InGroup() bool { return s.info.InGroup() }
+
 // Record is a server's users and settings, for a file. It has password hashes, but no other secrets.
 type Record struct {
 	Users    []string          `json:"users"` // as in ACL LIST

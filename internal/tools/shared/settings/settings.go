@@ -59,7 +59,7 @@ func (c *comparison) knownSetting(id config.ID) {
 	risk := p.risk()
 	text := fmt.Sprintf("%s is %s on the source and %s on the target.", name, p.from.describe(), p.to.describe())
 	switch {
-	case risk == Persistence && c.source.info.InGroup():
+	case risk == Persistence && c.source.InGroup():
 		text += " The source is a quorum group, which syncs every write to disk."
 	case p.hidesEvents():
 		text += " The source does not show the classes n, o and c beside A, so look for them in its config file."
@@ -71,7 +71,7 @@ func (c *comparison) knownSetting(id config.ID) {
 		c.setting(name, risk, text)
 	case flags&config.Immutable != 0:
 		c.setting(name, risk, text+" A change needs a restart.")
-	case flags&config.Local != 0 && c.target.info.InGroup():
+	case flags&config.Local != 0 && c.target.InGroup():
 		c.setting(name, risk, text+" Set it on each member of the group.")
 	default:
 		c.setting(name, risk, text, slices.Concat(p.to.setter, []string{p.from.value}))

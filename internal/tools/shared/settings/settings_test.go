@@ -208,6 +208,7 @@ func TestRisks(t *testing.T) {
 		{"maxmemory-policy allkeys-lfu", "maxmemory 9000000", Eviction},
 		{"maxmemory-policy allkeys-lfu", "maxmemory 9000000; maxmemory-policy allkeys-lru", ""},
 		{"", "maxmemory-policy allkeys-lru", ""},
+		{"maxmemory 9000000; maxmemory-policy allkeys-lru", "maxmemory-policy allkeys-lru", Eviction},
 		{"protected-mode yes", "protected-mode private", Access},
 		{"protected-mode yes", "protected-mode no; " + closed, ""},
 		{"enable-debug-command no", "", Access},

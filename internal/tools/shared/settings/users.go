@@ -136,7 +136,7 @@ func (c *comparison) replicaLogin() {
 
 // replicaUser returns the user that replicas log in as, or "" if there are none. All are taken to be set up alike.
 func (s *Server) replicaUser() string {
-	if s.info.InGroup() || !s.info.IsReplica() && len(Replicas(s.info)) == 0 {
+	if s.InGroup() || !s.info.IsReplica() && len(Replicas(s.info)) == 0 {
 		return ""
 	}
 	return cmp.Or(s.settings["primaryuser"].value, acl.DefaultName)
