@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/num"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/rdb"
@@ -18,7 +19,10 @@ type Position = aof.Position
 // idLen is the number of hexadecimal digits in a replication ID.
 const idLen = 40
 
-// history knows which replication position the data have. It is ready for use when zero,
+// runDigits is the number of hexadecimal digits with which a lineage names a run.
+const runDigits = 12
+
+// history knows the replication position and the lineage of the data. It is ready for use when zero,
 // and safe for concurrent use.
 type history struct {
 	imports SlotImports // slot imports that are in progress
@@ -30,6 +34,33 @@ type history struct {
 	id       string // replication ID; empty if there is no history
 	shift    int64  // replication offset minus feed offset
 	restored Position
+
+	inherited rdb.Lineage // that of the snapshot which was loaded at the start
+	run       string      // stands for this process in a lineage
+	saved     int64       // the changes of this run that Options.Dirty no longer counts
+}
+
+// inherit notes the lineage of data that has been loaded.
+func (h *history) inherit(l rdb.Lineage) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.inherited, h.run = l, ""
+}
+
+func (h *history) noteSaved(changes int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.saved += changes
+}
+
+// lineage returns that of the data. unsaved is the number of changes since the last save.
+func (h *history) lineage(unsaved int64) rdb.Lineage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.run == "" {
+		h.run = rng.Hex(runDigits)
+	}
+	return h.inherited.With(h.run, h.saved+unsaved)
 }
 
 func (h *history) set(id string, shift int64) {

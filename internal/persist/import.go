@@ -311,6 +311,7 @@ func (t *transfer) retire(tx *keyspace.Txn) error {
 func (t *transfer) commit(tx *keyspace.Txn) {
 	tx.Global().Replace(t.staging)
 	t.im.loader.history.imports.Loaded(t.imports)
+	t.im.loader.history.inherit("") // the primary's own count of changes goes on, and a replica does not learn it
 	t.im.loader.version.keep(t.version)
 	t.modules.Install(tx.Global(), true)
 	t.im.loader.libraries.FlushLibraries()

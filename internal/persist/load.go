@@ -129,6 +129,8 @@ func (l *loader) loadRDB() error {
 	if evicted := l.evictedKeys.Load(); evicted > 0 {
 		l.Logf(logs.Warning, "Memory is short. %d keys of the snapshot were evicted during the load.", evicted)
 		position = Position{} // the data no longer matches that position
+	} else {
+		l.history.inherit(readHead(l.FS, path).lineage)
 	}
 	l.history.restore(position, l.Keyspace.Databases())
 	return err

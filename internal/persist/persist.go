@@ -3,7 +3,7 @@
 //
 //	Libraries  the sources of the function libraries, which are saved with the keys
 //	jobs       runs one save, rewrite or load at a time, as there can be only one snapshot
-//	history    the replication position of the data
+//	history    the replication position and the lineage of the data
 //	version    chooses the RDB version of the files
 //	source     turns a snapshot of the keyspace into the content of a file
 //	rdbFile    keeps a snapshot that was never loaded from being replaced

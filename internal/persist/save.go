@@ -231,6 +231,7 @@ func (s *Saver) end(err error, background bool) {
 		s.history.lastOK = true
 		s.history.lastSave = now
 		s.Dirty.Add(-s.history.dirtyAtSave)
+		s.source.history.noteSaved(s.history.dirtyAtSave)
 		s.Logf(logs.Notice, "DB saved on disk")
 		if background {
 			s.Logf(logs.Notice, "Background saving terminated with success")

@@ -64,6 +64,8 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 		commands := snapshot.Commands{}
 		img.snap = t.Global().StartSnapshot(commands, commands)
 	} else {
+		s.Settle()
+		img.options.Header.Lineage = s.history.lineage(s.Dirty.Load())
 		img.options.Definitions = s.Modules.Records()
 		img.snap = t.Global().StartSnapshot(snapshot.NewEncoders(img.options))
 	}

@@ -23,6 +23,7 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	"redis-bits":      auxSilent,
 	AuxAOFID:          auxSilent,
 	AuxDropsEmptyJSON: auxSilent,
+	AuxLineage:        auxSilent,
 	AuxScript:         auxSilent,
 	"repl-stream-db":  auxSilent,
 	"repl-id":         auxSilent,

@@ -32,6 +32,7 @@ type Header struct {
 	// ShardRecord, unless nil, says which slots a quorum group owned in its cluster. The keys of other slots may be
 	// incomplete.
 	ShardRecord []byte
+	Lineage     Lineage // may be empty
 }
 
 // AuxShardRecord is the AUX record of Header.ShardRecord. Only Sigrun knows it.
@@ -76,6 +77,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 		dst = AppendAuxInt(dst, "repl-stream-db", int64(h.Repl.DB))
 		dst = AppendAux(dst, "repl-id", h.Repl.ID)
 		dst = AppendAuxInt(dst, "repl-offset", h.Repl.Offset)
+	}
+	if h.Lineage != "" {
+		dst = AppendAux(dst, AuxLineage, string(h.Lineage))
 	}
 	if h.AOFID != "" {
 		dst = AppendAux(dst, AuxAOFID, h.AOFID)
