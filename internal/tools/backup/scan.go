@@ -26,7 +26,7 @@ func scan(file io.Reader, of *deployment.Primary, meter *report.Meter) (archive.
 
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
 	shard.Number, shard.Position, shard.Members = of.Number, sink.position, of.Members()
-	shard.Origin = archive.OriginOf(of.Info)
+	shard.Origin = archive.OriginOf(of.Info, sink.lineage)
 	if now := of.Info.Int("server_time_usec") / 1000; now != 0 { // a replica's data is as old as its last news
 		shard.Time = now - 1000*max(of.Info.Int("master_last_io_seconds_ago"), 0)
 	}
@@ -56,6 +56,7 @@ type scanSink struct {
 	lastDB     int
 	unreported int // keys not yet added to the progress meter
 	position   replstream.Position
+	lineage    rdb.Lineage
 	record     string // the shard record; "" outside a cluster of quorum groups
 }
 
@@ -82,6 +83,8 @@ func (s *scanSink) Aux(name, value []byte) error {
 		s.position.Offset = n
 	case "repl-stream-db":
 		s.position.DB = int(max(n, 0))
+	case rdb.AuxLineage:
+		s.lineage = rdb.Lineage(value)
 	case rdb.AuxShardRecord:
 		s.record = string(value)
 	}

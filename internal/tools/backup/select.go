@@ -36,13 +36,11 @@ func OpenStore(location string) (*Store, error) {
 
 // Selection identifies the backups in a store that the user has asked for.
 type Selection struct {
-	Store archive.Store
-	Name  string // "" for any
-	ID    string // "" for any
-	Out   report.Printer
-	// Replaces says that the backup will replace data. A doubt about the newest backup is then an error.
-	Replaces bool
-	TierDir  string // see restore.Loader
+	Store   archive.Store
+	Name    string // "" for any
+	ID      string // "" for any
+	Out     report.Printer
+	TierDir string // see restore.Loader
 }
 
 // find returns at least one backup, in the order of archive.List. One without a readable manifest matches any name.

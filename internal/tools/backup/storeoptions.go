@@ -20,7 +20,7 @@ import (
 )
 
 // storeHelp ends the description of each command that works on a store.
-const storeHelp = "\n\nSTORE is a directory or s3://bucket/prefix."
+const storeHelp = "\n\nSTORE is a directory or s3://bucket/prefix. In S3, a compressed shard can have up to 156 GiB."
 
 // storeOptions are what all commands on a store of backups have on their command line.
 type storeOptions struct {
@@ -50,6 +50,7 @@ func (o *storeOptions) command(
 	set.StringVar(&o.s3.Endpoint, "s3-endpoint", "", "the `URL` of an S3 provider other than Amazon")
 	set.DurationVar(&o.s3.Timeout, "timeout", DefaultTimeout, "wait this `DURATION` for a server or S3")
 	cmdline.Variable(cmd, "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION", "for S3")
+	cmdline.Variable(cmd, "SSL_CERT_FILE", "the private CA certificate of an S3 service")
 	return cmd
 }
 

@@ -58,7 +58,6 @@ func (t *tool) restartBetweenBackups(n *harness.Node) {
 	n.Shutdown("SAVE")
 	n.Restart()
 	nightly()
-	nightly()
 	t.verify().endsWith("10 keys")
 	t.wantListed("complete", 1)
 
@@ -81,8 +80,33 @@ func TestRestartFromAnOldFileBetweenBackups(test *testing.T) {
 	t.backup(n.Addr).ends(0, "")
 	n.Kill()
 	n.Restart()
-	t.backup(n.Addr, "--keep", "1").ends(0, "keeping")
-	t.restore("--dir", t.TempDir()).ends(1, "cannot show that it kept all data")
+	n.Run("SET other 1")
+	n.Shutdown("SAVE") // a clean restart does not hide the one before it
+	n.Restart()
+	for range 3 {
+		t.backup(n.Addr, "--keep", "1").ends(0, "keeping")
+	}
+	t.restore("--dir", t.TempDir()).ends(1, "went back to an earlier state")
+}
+
+// Some time after a backup, a server without replicas drops its replication ID.
+func TestCleanRestartsLongAfterABackup(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[*harness.Kind]int{&harness.Sigrun: 0, &harness.Valkey: 1} {
+		t.Run(kind.Name, func(test *testing.T) {
+			t, n := newTool(test), kind.Start(test, "repl-backlog-ttl 1", "repl-diskless-sync-delay 0")
+			n.Run("SET order new")
+			t.backup(n.Addr).ends(0, "")
+			n.Await("the end of the backlog", func() bool { return n.Number("repl_backlog_active") == 0 })
+			for _, state := range []string{"paid", "shipped"} {
+				n.Run("SET order %s", state)
+				n.Shutdown("SAVE")
+				n.Restart()
+			}
+			t.backup(n.Addr).ends(0, "")
+			t.verify().ends(want, []string{"is good", "cannot show that it kept all data"}[want])
+		})
+	}
 }
 
 func TestFailoverBetweenBackups(test *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/tools/shared/replstream"
 )
 
@@ -22,11 +23,14 @@ type Origin struct {
 	Branch replstream.Position `json:"branch,omitzero"`
 	// BeganEmpty says that the process has loaded no data, from its files or from a primary.
 	BeganEmpty bool `json:"began_empty,omitempty"`
+	// HasAOF says that the server logs its writes, and so has them all again after a restart.
+	HasAOF  bool        `json:"aof,omitempty"`
+	Lineage rdb.Lineage `json:"lineage,omitempty"` // only Sigrun has one
 }
 
-// OriginOf reads the origin from all sections of INFO.
-func OriginOf(info client.Info) Origin {
-	o := Origin{Run: info["run_id"], IsReplica: info.IsReplica()}
+// OriginOf reads the origin from all sections of INFO, and adds the lineage of the snapshot.
+func OriginOf(info client.Info, lineage rdb.Lineage) Origin {
+	o := Origin{Run: info["run_id"], IsReplica: info.IsReplica(), HasAOF: info["aof_enabled"] == "1", Lineage: lineage}
 	if id := info["master_replid2"]; strings.Trim(id, "0") != "" {
 		o.Branch = replstream.Position{ID: id, Offset: info.Int("second_repl_offset") - 1}
 	}
@@ -44,8 +48,8 @@ const (
 	startedOver Cause = "started over"
 	wentBack    Cause = "went back to an earlier state"
 	emptied     Cause = "lost all its keys" // stands only until the shard has keys again
-	// Servers keep their history only while they have replicas or an archiver. Without one, a clean restart looks like
-	// one from an old file. It is so common that the doubt stands only until the next backup.
+	// Valkey and Redis keep their history only while they have replicas. Without one, a clean restart looks like one
+	// from an old snapshot. It is so common that the doubt stands only until the next backup.
 	unproven Cause = "restarted or failed over, and cannot show that it kept all data"
 )
 
@@ -148,6 +152,7 @@ func (p Period) compare(ctx context.Context, next Period) Cause {
 	was, is := p.Snapshot(), next.Snapshot()
 	branch := is.Origin.Branch
 	_, holdsBranch := p.Before(branch)
+	descends, isRelated := is.Origin.Lineage.Includes(was.Origin.Lineage)
 	isSameRun := is.Origin.Run != "" && is.Origin.Run == was.Origin.Run
 	switch {
 	case p.Stream != nil && p.Stream == next.Stream:
@@ -173,6 +178,10 @@ func (p Period) compare(ctx context.Context, next Period) Cause {
 		return unbroken
 	case is.Origin.BeganEmpty && is.hasSlotsOf(was):
 		return startedOver
+	case isRelated && !descends:
+		return wentBack
+	case descends, was.Origin.HasAOF && is.Origin.HasAOF && was.Server == is.Server && branch.ID == "":
+		return unbroken
 	}
 	return unproven
 }
