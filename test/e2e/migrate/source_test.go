@@ -208,6 +208,8 @@ func TestFailoverIsJudgedByItsHistory(t *testing.T) {
 				if lags {
 					standby.Run("CONFIG SET masterauth wrong")
 					standby.Run("CLIENT KILL TYPE master")
+					standby.AwaitField("master_link_status", "down")
+					primary.AwaitField("connected_slaves", "0")
 				}
 				primary.Run("SET k v")
 				to.AwaitReply("DBSIZE", ":1")
