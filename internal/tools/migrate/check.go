@@ -41,8 +41,8 @@ type checker struct {
 }
 
 // check looks for all that could prevent a migration or surprise the user. It changes nothing, except that it may
-// attach the target to reopened, and lift its fence.
-func check(ctx context.Context, j *job, reopened *fence) (*Report, error) {
+// lift the target's fence.
+func check(ctx context.Context, j *job) (*Report, error) {
 	if err := j.checkDistinct(); err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func check(ctx context.Context, j *job, reopened *fence) (*Report, error) {
 	}
 	c.addGaps()
 	if len(c.Problems) == 0 {
-		if err := c.tryTarget(ctx, reopened); err != nil {
+		if err := c.tryTarget(ctx); err != nil {
 			return nil, err
 		}
 		c.addGaps()

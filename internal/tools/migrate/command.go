@@ -135,7 +135,7 @@ func (c *commandLine) withStatus(err error) error {
 	case errors.Is(err, ErrDifferent):
 		return cmdline.Exit(exitDifferent, err)
 	case errors.Is(err, ErrDeclined):
-		c.Out.At(string(Done)).Say("The source stays in charge: %v.", err)
+		c.Out.At(string(Done)).Say("Stopped, because %v.", err)
 		return cmdline.Exit(exitUndecided, nil)
 	case errors.Is(err, ErrBusy), errors.Is(err, ErrIncomplete):
 		return cmdline.Exit(exitUndecided, err)
@@ -150,7 +150,7 @@ var gapNames = []string{
 	sentinelNameGap, sentinelPasswordGap, verify.FunctionsGap, definitions.Details,
 	string(settings.Access), string(settings.Persistence), string(settings.Replication), string(settings.Eviction),
 	string(settings.Unknown), restartGap, lateGap, lossGap, "unrecorded", "writable",
-	"writers", settingsGap,
+	"writers", "busy-keys", settingsGap,
 }
 
 // defineComparing adds the options that a move shares with verify.
@@ -204,7 +204,11 @@ func (c *commandLine) confirm() <-chan bool {
 	if c.WritersStopped {
 		c.Out.At(string(CuttingOver)).Note("Stop all writers before you answer. Any later write to the source is lost.")
 	}
-	return c.env.Confirm("Cut over now? Applications must then write to " + c.Target.Addr + ".")
+	where := "write to "
+	if c.Target.Sentinel != "" {
+		where = "ask the Sentinel "
+	}
+	return c.env.Confirm("Cut over now? Applications must then " + where + c.Target.Addr + ".")
 }
 
 // defaultStateDir follows the XDG Base Directory Specification. It returns "" for a user without a home directory.

@@ -74,8 +74,7 @@ func newLiveCopy(j *job, report *Report) *liveCopy {
 // canImport reports whether the target can be put into import-mode. That would harm any other keys that it serves.
 func (j *job) canImport() bool {
 	lacksMode := func(s *serverFacts) bool { return s.noConfig != nil || s.setting(importMode) == "" }
-	mayHaveOtherKeys := !j.options.Selection.IsAll() && j.target.sum(client.Info.Keys) > 0
-	return !j.target.any(lacksMode) && !mayHaveOtherKeys
+	return !j.target.any(lacksMode) && j.options.Selection.IsAll()
 }
 
 func (c *liveCopy) stop() error {

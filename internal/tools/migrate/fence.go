@@ -76,22 +76,12 @@ func (s *side) setFence(ctx context.Context, servers []client.Endpoint, state in
 	})
 }
 
-// fence is that of a target which has been a source before. The zero value has no servers.
-type fence struct{ side *side }
-
-func (f *fence) attach(_ context.Context, s *side) { f.side = s }
-
-// set gives the servers a state. The cutover finds the standbys that do not answer.
-func (f *fence) set(ctx context.Context, state int64) error {
-	if f.side == nil {
+// closeAgain restores the fence of a target that the run has reopened, even if ctx has ended.
+func (j *job) closeAgain(ctx context.Context) error {
+	if !j.hasReopened {
 		return nil
 	}
-	return f.side.setFence(ctx, f.side.endpoints(), state, verify.Gaps{})
-}
-
-// restore closes the fence again, even if ctx has ended.
-func (f *fence) restore(ctx context.Context) error {
-	return f.set(context.WithoutCancel(ctx), fenceClosed)
+	return j.target.setFence(context.WithoutCancel(ctx), j.target.endpoints(), fenceClosed, verify.Gaps{})
 }
 
 // fenced calls complete while the source refuses writes. If that fails, writes resume.

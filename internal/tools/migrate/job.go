@@ -21,6 +21,7 @@ type job struct {
 
 	swaps       bool         // the method is byReplication
 	tookOver    bool         // the target has taken over, in this run or an earlier one
+	hasReopened bool         // the run has lifted the fence of a target that has been a source before
 	writers     *writerWatch // nil unless the user has confirmed a cutover that cannot stop the writes
 	accepted    []string     // the accepted gaps that have been reported
 	problems    []string     // the texts of the others

@@ -66,13 +66,12 @@ func (j *job) run(ctx context.Context) error {
 		return err
 	}
 
-	reopened := &fence{}
-	report, err := checkAndReport(ctx, j, reopened)
+	report, err := checkAndReport(ctx, j)
 	if err != nil {
-		return errors.Join(err, reopened.restore(ctx))
+		return errors.Join(err, j.closeAgain(ctx))
 	}
 	if !j.options.CheckOnly {
-		return j.move(ctx, report, reopened)
+		return j.move(ctx, report)
 	}
 	j.say(Done, "The checks passed for %v. No data was changed.", j.source.found)
 	return nil
@@ -117,8 +116,8 @@ func (j *job) refuseSecondRun(ctx context.Context) error {
 var errProblems = errors.New("the checks found problems; nothing was changed")
 
 // checkAndReport shows the report of the checks, and returns errProblems if it has any.
-func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, error) {
-	report, err := check(ctx, j, reopened)
+func checkAndReport(ctx context.Context, j *job) (*Report, error) {
+	report, err := check(ctx, j)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +130,7 @@ func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, erro
 }
 
 // move takes all steps that change something, and undoes what was only meant for the time of the run.
-func (j *job) move(ctx context.Context, report *Report, reopened *fence) error {
+func (j *job) move(ctx context.Context, report *Report) error {
 	j.swaps, j.tookOver = report.Method == byReplication, false
 	m, err := j.newMethod(ctx, report)
 	if err == nil {
@@ -152,7 +151,7 @@ func (j *job) move(ctx context.Context, report *Report, reopened *fence) error {
 	if m != nil {
 		err = cmp.Or(m.stop(), err)
 	}
-	err = errors.Join(err, reopened.restore(ctx))
+	err = errors.Join(err, j.closeAgain(ctx))
 	gaps := verify.Gaps{}
 	j.source.settle(ctx, true, gaps) // a source that may have become a replica needs its login
 	j.target.settle(ctx, err == nil, gaps)

@@ -89,7 +89,7 @@ func (j *job) copyScripts(ctx context.Context) {
 	copied := len(all.Bodies)
 	switch {
 	case err != nil:
-		j.say(CuttingOver, "warning: Cannot copy the cached scripts: %v", err)
+		j.out(CuttingOver).Warn("Cannot copy the cached scripts: %v", err)
 	case all.Unknown > 0:
 		j.say(CuttingOver, "Copied %d cached scripts. The source does not reveal the other %d, which no client has "+
 			"run just now. Clients have to load those again when they get NOSCRIPT.", copied, all.Unknown)

@@ -302,7 +302,6 @@ func (r *replicator) cutOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.checkTargetMemory(info, gaps)
 	if n := info.Int(failedCommands) - r.failedBefore; n > 0 {
 		gaps["failed-commands"] = fmt.Sprintf("%d commands of the source have failed on the target; see its log.", n)
 	}
@@ -325,21 +324,6 @@ func (r *replicator) cutOver(ctx context.Context) error {
 
 // failedCommands is the field of INFO that counts the commands from a primary that have failed.
 const failedCommands = "unexpected_error_replies"
-
-// checkTargetMemory adds a gap if the target is over its maxmemory. A replica ignores that limit, but a primary does
-// not.
-func (r *replicator) checkTargetMemory(target client.Info, gaps verify.Gaps) {
-	used, limit := countedMemory(target), target.Int("maxmemory")
-	slack := limit / 100 // a full cache hovers around its limit
-	if r.isGoingBack() {
-		slack = wayBackSlack(target)
-	}
-	canOffload := target["tier_state"] == "ok" && !r.limitsTarget()
-	if limit > 0 && used > limit+slack && !canOffload {
-		gaps[memoryGap] = fmt.Sprintf("The target uses %s, and would evict keys or refuse writes. Raise its maxmemory.",
-			megabytes(used))
-	}
-}
 
 // dropForeignLogin takes the source's password off a target that has taken over, because its next failover would fail
 // with it. That is needed only if the target followed the source before this run, and no state file says what it had

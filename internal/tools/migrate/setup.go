@@ -69,7 +69,7 @@ func (j *job) compareSetUps(ctx context.Context, gaps verify.Gaps) (all setUps, 
 	}
 	first := j.target.primaries[0]
 	options := settings.Options{
-		Resharded: len(j.source.primaries) != len(j.target.primaries), Shared: !j.options.Selection.IsAll(),
+		Resharded: len(j.source.primaries) != len(j.target.primaries), Keys: j.options.Selection,
 		SourceFollows: j.chooseMethod() == byReplication, GetsLimit: j.limitsTarget(), MayLogInAnew: true,
 	}
 	for i, endpoint := range j.targetServers() {
@@ -228,24 +228,27 @@ func (j *job) copySetUp(ctx context.Context) error {
 	}
 
 	uninterrupted := context.WithoutCancel(ctx) // half a copy could lock out replicas and Sentinels
-	var lines []string
+	var copied, warnings []string
 	for _, s := range all {
 		result, err := settings.Copy(uninterrupted, s.Conn, s.toCopy)
 		if err != nil {
 			return err
 		}
-		if len(result.Copied) > 0 {
-			lines = appendOnce(lines, "Copied "+namesOf(result.Copied)+".")
+		for _, d := range result.Copied {
+			copied = appendOnce(copied, d.Name)
 		}
 		for _, d := range result.Refused {
-			lines = appendOnce(lines, "warning: Not copied: "+d.Text)
+			warnings = appendOnce(warnings, "Not copied: "+d.Text)
 		}
 		for _, warning := range s.unsaved(result.Unsaved, gaps) {
-			lines = appendOnce(lines, "warning: "+warning)
+			warnings = appendOnce(warnings, warning)
 		}
 	}
-	for _, line := range lines {
-		j.say(Copying, "%s", line)
+	if len(copied) > 0 {
+		j.say(Copying, "Copied %s.", strings.Join(copied, ", "))
+	}
+	for _, warning := range warnings {
+		j.out(Copying).Warn("%s", warning)
 	}
 	if all.copy(needsNewLogin) {
 		if err := j.logInAnew(uninterrupted); err != nil {

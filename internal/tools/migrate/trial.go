@@ -8,18 +8,19 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/remote"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // tryTarget offers the source's keys and function libraries to the target, and stores nothing there. A fenced target
 // would refuse all of them, so tryTarget lifts its fence.
-func (c *checker) tryTarget(ctx context.Context, reopened *fence) error {
+func (c *checker) tryTarget(ctx context.Context) error {
 	if c.target.any(isRetired) {
 		if c.options.CheckOnly {
 			c.warn("The target refuses writes since the last cutover, so its support for each value was not tried.")
 			return nil
 		}
-		reopened.attach(ctx, c.target)
-		if err := reopened.set(ctx, fenceOpen); err != nil {
+		c.hasReopened = true // the cutover finds the standbys that do not answer
+		if err := c.target.setFence(ctx, c.target.endpoints(), fenceOpen, verify.Gaps{}); err != nil {
 			return err
 		}
 	}

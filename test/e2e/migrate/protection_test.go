@@ -333,3 +333,24 @@ func TestExcludedKeysStayBehind(t *testing.T) {
 	from.Expect("-NOREPLICAS", "SET", "tmp", "w")
 	runMigrate(t, 0, "", append([]string{"verify", from.Addr, to.Addr}, strings.Fields(options)...)...)
 }
+
+func TestAddedUserReachesOnlyTheMovedKeys(t *testing.T) {
+	t.Parallel()
+	from, to := configured(t, oldKind), configured(t, harness.Sigrun)
+	do(t, to, "SET job 1")
+	for user, move := range map[string][]string{
+		"shop": {from.Addr, to.Addr, "--match shop:*"}, "blog": {from.Addr + "/0", to.Addr + "/2", ""},
+	} {
+		do(t, from, "FLUSHALL; ACL DELUSER shop blog; SET "+user+":1 v; ACL SETUSER "+user+" on >secret ~* &* +@all")
+		output := moveNow(t, 0, move[0], move[1], move[2], "--copy-users --writers-stopped")
+		contains(t, output, `Copied user "`+user)
+	}
+	for _, user := range []string{"shop", "blog"} {
+		c := harness.Attach(t, to.Addr)
+		c.Do("AUTH", user, "secret")
+		for _, request := range []string{"GET job", "FLUSHALL", "FLUSHDB", "SWAPDB 0 2", "CONFIG SET maxmemory 1"} {
+			c.Expect("-NOPERM", strings.Fields(request)...)
+		}
+	}
+	do(t, to, "AUTH shop secret; SET shop:2 v; AUTH blog secret; SELECT 2; SET post v")
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/version"
+	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/remote"
 )
 
@@ -59,11 +60,13 @@ func (d Difference) String() string { return d.Text }
 // Options describe the deployments that the two servers belong to.
 type Options struct {
 	Resharded     bool // they have different numbers of primaries
-	Shared        bool // other applications use the target, so a copy only adds users that have a password
 	SourceFollows bool // the source will be a replica of the target, and brings its own replicas along
 	GetsLimit     bool // the target will get a maxmemory like the source's anyway
 	InMigration   bool // the target has temporary settings, such as a replicaof that would later replace its data
 	MayLogInAnew  bool // the caller can deal with Difference.NewLogin
+	// Keys are those that move. Unless that is all, other applications use the target. A copy then only adds users
+	// that have a password, and confines them to these keys.
+	Keys dataset.Selection
 }
 
 // comparison collects the differences between two servers.
@@ -72,6 +75,8 @@ type comparison struct {
 	source, target *Server
 	found          []Difference
 }
+
+func (c *comparison) isShared() bool { return !c.Keys.IsAll() }
 
 // Compare returns the differences in the order in which to copy them: roles, users, and then settings.
 func Compare(source, target *Server, options Options) []Difference {

@@ -80,7 +80,7 @@ func (c *comparison) knownSetting(id config.ID) {
 
 // setting records a difference that is not about a user, and the command that removes it if there is one.
 func (c *comparison) setting(name string, risk Risk, text string, command ...remote.Command) {
-	if c.Shared && command != nil {
+	if c.isShared() && command != nil {
 		command, text = nil, text+" That is not copied, because it would apply to all keys of the target."
 	}
 	c.add(Difference{Kind: Setting, Name: name, Risk: risk, Text: text, commands: command})

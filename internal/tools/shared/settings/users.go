@@ -49,9 +49,13 @@ func (c *comparison) user(name string) Difference {
 	case want == nil:
 	case have == nil:
 		d.Text = fmt.Sprintf("User %q is missing on the target.", name)
-		if !c.Shared || !want.noPass {
-			d.commands = c.setUser(name, want)
+		if c.isShared() {
+			d.Text += fmt.Sprintf(" A copy needs a password, and gets only the keys %v.", c.Keys.Reversed())
 		}
+		if !c.isShared() || !want.noPass {
+			d.commands = c.setUser(name, c.confine(want))
+		}
+	case c.isShared() && c.differingAspects(c.confine(want), have) == "":
 	default:
 		c.replaceUser(&d, name, *want, have)
 	}
@@ -87,7 +91,7 @@ func (c *comparison) replaceUser(d *Difference, name string, want account, have 
 	}
 	login := c.source.login
 	switch {
-	case c.Shared:
+	case c.isShared():
 		d.Text += " It is not replaced, because other applications may use it."
 	case dependent == "":
 		d.commands = c.setUser(name, &want)
@@ -203,7 +207,7 @@ func (c *comparison) sharedCommands(selectors ...selector) []string {
 // canCopyRole reports whether the target has roles, and changing this one can lock nobody out who is needed.
 func (c *comparison) canCopyRole(role string) bool {
 	for name, user := range c.target.users {
-		isNeeded := c.Shared || c.target.dependentOn(name) != ""
+		isNeeded := c.isShared() || c.target.dependentOn(name) != ""
 		if isNeeded && slices.Contains(user.roles, role) && !c.sameRole(role) {
 			return false
 		}
