@@ -108,6 +108,7 @@ func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.writer.Note(string(x.img.options.Header.Lineage)) // so that a restart can show that it has all of a backup
 	x.ctx = s.jobs.context()
 	s.export.Store(x)
 	x.img.options.Header.Version = version

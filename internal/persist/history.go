@@ -35,7 +35,7 @@ type history struct {
 	shift    int64  // replication offset minus feed offset
 	restored Position
 
-	inherited rdb.Lineage // that of the snapshot which was loaded at the start
+	inherited rdb.Lineage // that of the files which were loaded
 	run       string      // stands for this process in a lineage
 	saved     int64       // the changes of this run that Options.Dirty no longer counts
 }

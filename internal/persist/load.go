@@ -51,6 +51,9 @@ func (l *loader) loadAOF(
 	o := l.aofOptions(cfg, t)
 	o.Truncated = truncate
 	loaded, err := aof.Load(manifest, o)
+	if loaded.Note != "" {
+		l.history.inherit(rdb.Lineage(loaded.Note))
+	}
 	l.progress.failedCommands.Add(loaded.Failures.Count)
 	return loaded, err
 }
@@ -129,8 +132,7 @@ func (l *loader) loadRDB() error {
 	if evicted := l.evictedKeys.Load(); evicted > 0 {
 		l.Logf(logs.Warning, "Memory is short. %d keys of the snapshot were evicted during the load.", evicted)
 		position = Position{} // the data no longer matches that position
-	} else {
-		l.history.inherit(readHead(l.FS, path).lineage)
+		l.history.inherit("")
 	}
 	l.history.restore(position, l.Keyspace.Databases())
 	return err
@@ -184,6 +186,7 @@ func (l *loader) read(src io.Reader, size int64, keepExpired, merge bool) (rdb.L
 	if err == nil {
 		l.Keyspace.StopTheWorld(func(t *keyspace.Txn) { modules.Install(t.Global(), false) })
 		l.version.keep(stats.KeptVersion)
+		l.history.inherit(stats.Lineage)
 	}
 	return stats, err
 }

@@ -21,7 +21,6 @@ type head struct {
 	hasData  bool      // a key or a function library follows, or the file can't be read
 	created  time.Time // rounded down to seconds; zero if the file does not say
 	aofID    string
-	lineage  rdb.Lineage
 	version  int      // see rdb.LoadStats.KeptVersion
 	usedMem  int64    // bytes in use when the file was written
 	position Position // replication position; missing fields are empty or -1
@@ -76,8 +75,6 @@ func (h *head) Aux(name, value []byte) error {
 		}
 	case rdb.AuxAOFID:
 		h.aofID = string(value)
-	case rdb.AuxLineage:
-		h.lineage = rdb.Lineage(value)
 	}
 	return nil
 }

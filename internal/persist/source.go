@@ -64,8 +64,6 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 		commands := snapshot.Commands{}
 		img.snap = t.Global().StartSnapshot(commands, commands)
 	} else {
-		s.Settle()
-		img.options.Header.Lineage = s.history.lineage(s.Dirty.Load())
 		img.options.Definitions = s.Modules.Records()
 		img.snap = t.Global().StartSnapshot(snapshot.NewEncoders(img.options))
 	}
@@ -92,6 +90,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	if s.record != nil {
 		record = s.record()
 	}
+	s.Settle()
 	kept, auto := s.version.preferred()
 	if !auto {
 		kept = 0
@@ -105,6 +104,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 			UsedMem:   s.Keyspace.DataSize(),
 			AOFBase:   base,
 			Repl:      s.position(),
+			Lineage:   s.history.lineage(s.Dirty.Load()),
 			Imports:   s.history.imports.Unfinished(),
 
 			KeptVersion:    kept,

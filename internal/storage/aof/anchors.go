@@ -12,6 +12,7 @@ import (
 type anchor struct {
 	at uint64
 	Position
+	note string // see Writer.Note
 }
 
 // movedTo returns the anchor for the same replication history at a later position in the feed.
@@ -114,7 +115,7 @@ func (a *annotator) appendAnchor(head []byte) []byte {
 		return head
 	}
 	a.fresh, a.crc = false, 0
-	return appendAnchor(head, a.current.Position, a.bases)
+	return appendAnchor(head, a.current.Position, a.bases, a.current.note)
 }
 
 // appendRun appends a repl-run marker with the size and the checksum of views, which are the feed's bytes up to offset
@@ -133,6 +134,20 @@ func (a *annotator) appendRun(head []byte, views [][]byte, end uint64) []byte {
 // that the bytes from there on belong to its history. An empty ID ends the history. The
 // caller keeps others from appending. It does not wait for the disk.
 func (w *Writer) SetPosition(p Position) {
-	w.out.repl.queue.add(anchor{w.Feed.End(), p})
+	w.out.repl.queue.add(anchor{at: w.Feed.End(), Position: p})
+	w.kick.commit()
+}
+
+// Note writes a text at the present end of the feed, in an anchor. A load returns the last one. The caller keeps others
+// from appending. It does not wait for the disk.
+func (w *Writer) Note(text string) {
+	q := &w.out.repl.queue
+	q.edit(func() {
+		if q.open && text != "" {
+			a := q.latest.movedTo(w.Feed.SnapshotPos(nil))
+			a.note = text
+			q.waiting = append(q.waiting, a)
+		}
+	})
 	w.kick.commit()
 }

@@ -59,6 +59,7 @@ type LoadResult struct {
 	Base      int64 // bytes of the base
 	// Position is the replication position of the loaded data, if the files prove one.
 	Position Position
+	Note     string // the last text of Writer.Note
 	Failures Failures
 }
 
@@ -113,7 +114,7 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 	l.judge.summarize()
 	l.result.Failures = l.judge.Failures
 	if l.judge.Count == 0 { // after a failed command, the data no longer match the replication position
-		l.result.Position = l.tracker.position()
+		l.result.Position, l.result.Note = l.tracker.position(), l.tracker.note
 	}
 	return l.result, nil
 }

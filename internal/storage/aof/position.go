@@ -2,6 +2,7 @@ package aof
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -29,7 +30,7 @@ import (
 // changed the file, and the position is unknown from there on.
 //
 // B is the checksum of the base, and N that of the base which a rewrite is about to put in its
-// place. The position counts only if some anchor names the base that was loaded.
+// place. The position counts only if some anchor names the base that was loaded. A space and a note may follow.
 //
 // A run is announced before its bytes, so the whole commands of a torn run still count. Its
 // CRC can't be checked, and another server may have appended to it. But every server begins
@@ -97,11 +98,14 @@ func appendMarker(dst, message []byte) []byte {
 	return resp.AppendCommand(dst, []byte(markerCommand), message)
 }
 
-func appendAnchor(dst []byte, p Position, b bases) []byte {
-	if p.ID == "" {
-		return appendMarker(dst, []byte(anchorPrefix+"none"))
+func appendAnchor(dst []byte, p Position, b bases, note string) []byte {
+	message := []byte(anchorPrefix + "none")
+	if p.ID != "" {
+		message = fmt.Appendf(nil, "%s%s:%d:%d:%x:%x", anchorPrefix, p.ID, p.Offset, p.DB, b.current, b.next)
 	}
-	message := fmt.Appendf(nil, "%s%s:%d:%d:%x:%x", anchorPrefix, p.ID, p.Offset, p.DB, b.current, b.next)
+	if note != "" {
+		message = append(append(message, ' '), note...)
+	}
 	return appendMarker(dst, message)
 }
 
@@ -150,6 +154,7 @@ type positionTracker struct {
 	lost    bool // the file has diverged from the replication history read.ID
 	run     run
 	crc     uint32
+	note    string // the last one in an anchor
 }
 
 // position is the position of the data after all that has been read.
@@ -178,7 +183,10 @@ func (f *positionTracker) marker(args [][]byte) bool {
 	}
 	text, ok := bytes.CutPrefix(args[1], []byte(anchorPrefix))
 	if ok {
+		_, note, _ := bytes.Cut(text, []byte(" "))
+		last := cmp.Or(string(note), f.note)
 		f.anchor(parseAnchor(text))
+		f.note = last
 	}
 	return ok
 }

@@ -140,7 +140,7 @@ func TestEditedFileHasNoPosition(t *testing.T) {
 		"removed command": strings.Replace(text, ping, "", 1),
 		"removed run":     text[:runs[1][0]] + text[runs[2][0]:],
 		"added command":   text + ping,
-		"anchored again":  text + ping + string(appendAnchor(nil, end, bases{current: 1})),
+		"anchored again":  text + ping + string(appendAnchor(nil, end, bases{current: 1}, "a note")),
 	} {
 		if p := positionIn(t, withIncr(t, vfs.NewMem(), edited)); p.ID != "" {
 			t.Errorf("%s: position = %v, want none", name, p)
@@ -163,7 +163,7 @@ func TestOtherBaseHasNoPosition(t *testing.T) {
 }
 
 func TestMarkersAreNoEffects(t *testing.T) {
-	idle := string(appendAnchor(AppendTimestamp(nil, 1), Position{ID: idA}, bases{}))
+	idle := string(appendAnchor(AppendTimestamp(nil, 1), Position{ID: idA}, bases{}, ""))
 	for text, want := range map[string]bool{"": false, idle: false, idle + pushes(0, 1): true, idle + "*": true} {
 		if HasEffects([]byte(text)) != want {
 			t.Errorf("%q: want %t", text, want)

@@ -18,12 +18,12 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	"aof-base":     auxFlag("RDB is base AOF"),
 	"slot-info":    (*loader).auxSlotInfo,
 	auxKeptVersion: (*loader).auxKeptVersion,
+	AuxLineage:     (*loader).auxLineage,
 
 	// The loader only passes these on to the Sink.
 	"redis-bits":      auxSilent,
 	AuxAOFID:          auxSilent,
 	AuxDropsEmptyJSON: auxSilent,
-	AuxLineage:        auxSilent,
 	AuxScript:         auxSilent,
 	"repl-stream-db":  auxSilent,
 	"repl-id":         auxSilent,
@@ -95,6 +95,11 @@ func (l *loader) auxKeptVersion(value []byte) error {
 	if kept := int(leadingInt(value)); l.file.Version >= Version && Writable(kept) {
 		l.stats.KeptVersion = kept
 	}
+	return nil
+}
+
+func (l *loader) auxLineage(value []byte) error {
+	l.stats.Lineage = Lineage(value)
 	return nil
 }
 

@@ -115,6 +115,7 @@ type LoadStats struct {
 	// KeptVersion is the Writable version in which the data's previous server can load it again. That is
 	// Header.KeptVersion if the file has one. It is 0 if the file is too old for any.
 	KeptVersion   int
+	Lineage       Lineage
 	Loaded        int64 // keys that the Sink kept
 	Expired       int64
 	Empty         int64 // collections without elements
