@@ -15,7 +15,7 @@ var quorumRows = []row{
 		flags: Hidden | Immutable,
 	},
 	{id: QuorumMembers, name: "quorum-members", kind: wordsKind{}, flags: Hidden | Local | MultiArg},
-	{id: QuorumName, name: "quorum-name", kind: optional, def: "mymaster", flags: Hidden | Local},
+	{id: QuorumName, name: "quorum-name", kind: optional, def: "mymaster", flags: Hidden},
 	{id: QuorumPort, name: "quorum-port", kind: integer(0, math.MaxUint16), def: "0", flags: Hidden | Local},
 	{id: QuorumPriority, name: "quorum-priority", kind: integer(0, 100), def: "0", flags: Hidden | Local},
 	{id: QuorumSecret, name: "quorum-secret", kind: secretsKind{}, flags: Hidden | Local | MultiArg | Sensitive},

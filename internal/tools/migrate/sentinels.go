@@ -28,7 +28,7 @@ func (j *job) checkSentinelClients(ctx context.Context, gaps verify.Gaps, getsPa
 		}
 		return nil
 	case first.setting("quorum-name") != name:
-		gaps[sentinelNameGap] = fmt.Sprintf(otherName+"Set quorum-name %[1]s on each member.",
+		gaps[sentinelNameGap] = fmt.Sprintf(otherName+"Send it CONFIG SET quorum-name %[1]s.",
 			name, first.setting("quorum-name"))
 	}
 	conn := j.source.AtSentinel(first.Endpoint)

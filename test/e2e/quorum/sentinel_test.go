@@ -36,6 +36,14 @@ func awaitInstances(n *harness.Node, question string, want ...string) {
 	n.Await(fmt.Sprint(question, ": ", want), func() bool { return slices.Equal(portsAndFlags(n.Ask(question)), want) })
 }
 
+func TestNameForSentinelClientsIsShared(t *testing.T) {
+	g := startThree(t)
+	g.Members[1].Public.Run("CONFIG SET quorum-name shop")
+	for _, m := range g.Members {
+		m.AwaitReply("SENTINEL CKQUORUM shop", "OK")
+	}
+}
+
 func TestSentinelAnswers(t *testing.T) {
 	g := startThree(t, "quorum-name shop")
 	leader, one, other := g.Members[0], g.Members[1], g.Members[2]
