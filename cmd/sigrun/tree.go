@@ -38,7 +38,11 @@ func commandTree(env *cmdline.Env) *cobra.Command {
 	quorum := env.Command(cmdline.Help{
 		Use: "quorum COMMAND", Short: "run, inspect, reshard and repair quorum groups",
 		Long: `Runs, inspects, reshards and repairs quorum groups, which fail over by themselves.
-With the deb and rpm packages, /usr/share/sigrun/quorum.conf is an example of a member's configuration.`,
+For a group on three machines, start 'sigrun server' on each with the same config file:
+
+  quorum-members 10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379
+  quorum-secret  A-RANDOM-SECRET
+  requirepass    THE-PASSWORD-FOR-CLIENTS`,
 		Examples: "sigrun quorum up",
 	}, nil)
 	quorum.AddCommand(quorumUp, quorumtool.StatusCommand(env), reshard.Command(env))

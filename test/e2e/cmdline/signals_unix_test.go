@@ -4,6 +4,7 @@ package cmdline
 
 import (
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 	"testing"
@@ -42,4 +43,15 @@ func TestSecondSignalEndsAToolThatCleansUp(t *testing.T) {
 		}
 	}()
 	up.ExpectExit(-1, "")
+}
+
+func TestOutputThatCannotBeWrittenIsAFailure(t *testing.T) {
+	readOnly, err := os.Open(os.DevNull)
+	testkit.NoError(t, err)
+	defer readOnly.Close()
+	cmd := exec.Command(testkit.SigrunBinary(t), "version", "--json")
+	cmd.Stdout = readOnly
+	if cmd.Run() == nil {
+		t.Error("the status is 0")
+	}
 }

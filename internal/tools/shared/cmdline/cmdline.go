@@ -119,7 +119,7 @@ func (env *Env) Execute(root *cobra.Command, args []string) (status int) {
 
 	cmd, err := root.ExecuteC()
 	env.Out.Clear()
-	if err == nil {
+	if err = cmp.Or(err, env.Out.Failure()); err == nil {
 		return 0
 	}
 	exit, hasStatus := errors.AsType[exitError](err)

@@ -18,6 +18,7 @@ type screen struct {
 	mu       sync.Mutex
 	hasBar   bool
 	question string
+	failure  error // the first result that could not be written
 }
 
 const eraseLine = "\r\x1b[K"
@@ -45,7 +46,9 @@ func (s *screen) print(to io.Writer, line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.erase()
-	fmt.Fprintln(to, line)
+	if _, err := fmt.Fprintln(to, line); err != nil && to != s.terminal {
+		s.failure = cmp.Or(s.failure, err)
+	}
 	if s.question != "" && Width(s.terminal) > 0 {
 		fmt.Fprint(s.terminal, s.question)
 	}
@@ -93,4 +96,11 @@ func (p Printer) Answered(echoed bool) {
 func (p Printer) Clear() {
 	p.Answered(false)
 	p.Ask("")
+}
+
+// Failure returns why the output lacks a line, or nil. The printer must come from New.
+func (p Printer) Failure() error {
+	p.screen.mu.Lock()
+	defer p.screen.mu.Unlock()
+	return p.screen.failure
 }
