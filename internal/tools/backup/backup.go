@@ -50,7 +50,7 @@ func (j Job) Run(ctx context.Context) error {
 		return err
 	}
 	err = j.prune(ctx, b, 0)
-	j.Out.Say("%s", summary)
+	j.Out.Result("backup", rowOf(b), "%s", summary)
 	return err
 }
 
@@ -209,8 +209,8 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Durati
 		}
 	}
 	for _, b := range pruned.Spared {
-		j.Out.Warn("keeping %s (%s), because the source may have lost data around then; see backup verify, and "+
-			"--accept-loss", b.ID, report.Keys(b.Total().Keys))
+		j.Out.Warn("keeping %s (%s), because the source may have lost data around then; if it has all that you "+
+			"need, take a backup with --accept-loss", b.ID, report.Keys(b.Total().Keys))
 	}
 	for _, b := range pruned.Foreign {
 		j.Out.Warn("cannot remove the old backup %s: permission denied", b.ID)

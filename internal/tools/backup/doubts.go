@@ -85,6 +85,9 @@ func (p *plan) checkEnd(state *archive.ShardState) error {
 // checkHistory fails if an earlier backup may have data that the source has lost since.
 func (p *plan) checkHistory(ctx context.Context) (doubts error) {
 	for _, b := range archive.Breaks(ctx, p.history.backups, p.history.periods) {
+		if b.IsStale {
+			continue
+		}
 		if p.Slots != nil {
 			if state, err := b.Ended.ReadState(ctx); err == nil && !state.Slots.Overlaps(p.Slots) {
 				continue

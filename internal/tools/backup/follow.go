@@ -233,7 +233,7 @@ func (s *supervisor) backUp(
 		return err
 	}
 	s.noteBackup(b)
-	s.Out.Say("%s", summary)
+	s.Out.Result("backup", rowOf(b), "%s", summary)
 	if b.IsPartial() {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -45,19 +46,23 @@ func TestRestartsBetweenBackups(t *testing.T) {
 	for _, kind := range []harness.Kind{harness.Sigrun, harness.Valkey, harness.Redis70} {
 		for _, aof := range []string{"appendonly no", "appendonly yes"} {
 			t.Run(kind.Name+" "+aof, func(test *testing.T) {
-				newTool(test).restartBetweenBackups(kind.Start(test, aof, "repl-diskless-sync-delay 0"))
+				n := kind.Start(test, aof, "repl-diskless-sync-delay 0")
+				newTool(test).restartBetweenBackups(n, kind.Name != harness.Sigrun.Name)
 			})
 		}
 	}
 }
 
-func (t *tool) restartBetweenBackups(n *harness.Node) {
+func (t *tool) restartBetweenBackups(n *harness.Node, isPeer bool) {
 	nightly := func(args ...string) { t.backup(n.Addr, append(args, "--keep", "1")...).ends(0, "") }
 	setKeys(n, "order", 10)
 	nightly()
 	n.Shutdown("SAVE")
 	n.Restart()
 	nightly()
+	if isPeer {
+		nightly("--accept-loss") // its AOF does not say where it has come from
+	}
 	t.verify().endsWith("10 keys")
 	t.wantListed("complete", 1)
 
@@ -87,6 +92,51 @@ func TestRestartFromAnOldFileBetweenBackups(test *testing.T) {
 		t.backup(n.Addr, "--keep", "1").ends(0, "keeping")
 	}
 	t.restore("--dir", t.TempDir()).ends(1, "went back to an earlier state")
+}
+
+// A second restart makes the server look as if it had loaded its data.
+func TestSecondRestartDoesNotHideAnEmptyOne(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []harness.Kind{harness.Sigrun, harness.Valkey} {
+		t.Run(kind.Name, func(test *testing.T) {
+			t, n := newTool(test), kind.Start(test, "appendonly yes", "repl-diskless-sync-delay 0")
+			setKeys(n, "order", 10)
+			withOrders := t.addBackup(n)
+			restartEmpty(n)
+			setKeys(n, "session", 20)
+			n.Shutdown("SAVE")
+			n.Restart()
+			t.addBackup(n, "--keep", "1")
+			t.verify().ends(1, "restore with --id "+withOrders)
+			t.addBackup(n, "--keep", "1")
+			t.addBackup(n, "--keep", "1")
+			t.restored("--id", withOrders).Expect(":1", "EXISTS", "order10")
+		})
+	}
+}
+
+func TestRestartsFromAnAOF(test *testing.T) {
+	t := newTool(test)
+	n := harness.Sigrun.Start(t, "appendonly yes", "appendfsync always")
+	files, old := filepath.Join(n.Process.Dir, "appendonlydir"), t.TempDir()
+	for round := range 3 {
+		n.Run("INCR orders")
+		t.addBackup(n)
+		t.verify().ends(0, "is good")
+		for range 2 {
+			n.Run("INCR orders")
+			n.Kill()
+			n.Restart()
+		}
+		if round == 0 {
+			testkit.NoError(t, os.CopyFS(old, os.DirFS(files)))
+		}
+	}
+	n.Kill()
+	testkit.NoError(t, errors.Join(os.RemoveAll(files), os.CopyFS(files, os.DirFS(old))))
+	n.Restart()
+	t.addBackup(n)
+	t.verify().ends(1, "went back to an earlier state")
 }
 
 // Some time after a backup, a server without replicas drops its replication ID.

@@ -310,10 +310,11 @@ func TestSlipsOfARestore(test *testing.T) {
 func TestServerWithAnotherFileNameLoadsTheRestore(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []harness.Kind{harness.Sigrun, harness.Valkey} {
-		for setting, shutdown := range map[string]string{"appendonly no": "SAVE", "appendonly yes": "NOSAVE"} {
-			t.Run(kind.Name+" "+setting, func(test *testing.T) {
+		for _, name := range []string{"no SAVE", "yes NOSAVE", "yes SAVE"} {
+			t.Run(kind.Name+" appendonly "+name, func(test *testing.T) {
 				t := newTool(test)
-				n := kind.Start(t, "dbfilename prod.db", setting, "repl-diskless-sync-delay 0")
+				aof, shutdown, _ := strings.Cut(name, " ")
+				n := kind.Start(t, "dbfilename prod.db", "appendonly "+aof, "repl-diskless-sync-delay 0")
 				n.Run("SET k backup")
 				t.backup(n.Addr).ends(0, "")
 				n.Run("SET k later")
@@ -324,6 +325,30 @@ func TestServerWithAnotherFileNameLoadsTheRestore(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestServerThatHadAnAOFOnceLoadsTheRestore(test *testing.T) {
+	t, n := newTool(test), harness.Sigrun.Start(test)
+	n.Run("SET k backup")
+	t.addBackup(n)
+	n.Run("CONFIG SET appendonly yes")
+	n.AwaitSaves()
+	n.Run("SET k later")
+	n.Run("CONFIG SET appendonly no")
+	n.Shutdown("SAVE")
+	t.restore("--dir", n.Process.Dir, "--replace").ends(0, "")
+	n.Restart()
+	n.Expect("$6\r\nbackup", "GET", "k")
+}
+
+func TestRestoreOutlastsAKill(test *testing.T) {
+	t, n := newTool(test), harness.Sigrun.Start(test, "save 3600 1")
+	n.Run("SET k backup")
+	t.addBackup(n)
+	t.restore("--target", n.Addr, "--replace").ends(0, "")
+	n.Kill()
+	n.Restart()
+	n.Expect("$6\r\nbackup", "GET", "k")
 }
 
 func TestMistakenFolders(t *testing.T) {

@@ -102,6 +102,15 @@ func TestRestoreNeitherLocksOutNorLeavesOpen(test *testing.T) {
 	}
 }
 
+func TestRestoreOfADatabaseLeavesOtherUsersAlone(test *testing.T) {
+	t := newTool(test)
+	source, target := withSetup(harness.Sigrun.Start(t)), harness.Sigrun.Start(t)
+	target.Run("ACL SETUSER app on >neighbour ~* +get")
+	t.addBackup(source, "--users-and-settings")
+	t.restore("--target", target.Addr+"/1", "--db", "0", "--users-and-settings").ends(0, "It is not replaced")
+	t.wantSetup(target, false)
+}
+
 func TestClusterOfGroupsGetsItsUsersBack(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)

@@ -71,7 +71,7 @@ func TestJSON(t *testing.T) {
 	}{
 		{"version", 0, `"valkey":"9.1`},
 		{"check-config bad.conf", 1, `"line":2`},
-		{"backup store -u " + from.Addr, 0, "3 keys"},
+		{"backup store -u " + from.Addr, 0, `"keys":3`},
 		{"backup list store", 0, `"keys":3`},
 		{"backup log archive", 0, `"command":"SET","keys":["\"a b\""]`},
 		{"backup verify store", 0, "is good"},

@@ -22,15 +22,13 @@ type Origin struct {
 	// Branch is where the server's history has left an earlier one, in a restart or a failover.
 	Branch replstream.Position `json:"branch,omitzero"`
 	// BeganEmpty says that the process has loaded no data, from its files or from a primary.
-	BeganEmpty bool `json:"began_empty,omitempty"`
-	// HasAOF says that the server logs its writes, and so has them all again after a restart.
-	HasAOF  bool        `json:"aof,omitempty"`
-	Lineage rdb.Lineage `json:"lineage,omitempty"` // only Sigrun has one
+	BeganEmpty bool        `json:"began_empty,omitempty"`
+	Lineage    rdb.Lineage `json:"lineage,omitempty"` // only Sigrun has one
 }
 
 // OriginOf reads the origin from all sections of INFO, and adds the lineage of the snapshot.
 func OriginOf(info client.Info, lineage rdb.Lineage) Origin {
-	o := Origin{Run: info["run_id"], IsReplica: info.IsReplica(), HasAOF: info["aof_enabled"] == "1", Lineage: lineage}
+	o := Origin{Run: info["run_id"], IsReplica: info.IsReplica(), Lineage: lineage}
 	if id := info["master_replid2"]; strings.Trim(id, "0") != "" {
 		o.Branch = replstream.Position{ID: id, Offset: info.Int("second_repl_offset") - 1}
 	}
@@ -49,7 +47,7 @@ const (
 	wentBack    Cause = "went back to an earlier state"
 	emptied     Cause = "lost all its keys" // stands only until the shard has keys again
 	// Valkey and Redis keep their history only while they have replicas. Without one, a clean restart looks like one
-	// from an old snapshot. It is so common that the doubt stands only until the next backup.
+	// from an old file.
 	unproven Cause = "restarted or failed over, and cannot show that it kept all data"
 )
 
@@ -60,6 +58,9 @@ type Break struct {
 	Cause Cause
 	// Before has the last backup of all shards before the break, and the bases of single shards since then.
 	Before []*Backup
+	// IsStale marks a restart that may have been clean, and has more than one backup after it. Such restarts are too
+	// common to fail every later restore, but their backups must stay.
+	IsStale bool
 }
 
 // Unsettled returns the intact backups of one name, from the last one on that has accepted all earlier losses.
@@ -103,7 +104,7 @@ func Breaks(ctx context.Context, backups []*Backup, periods []Period) (breaks []
 			ended := Extend(base, periods)
 			if cause := ended.causeOfBreak(ctx, later, periods); cause != unbroken && !ended.IsEmpty(ctx) {
 				before := Recent(backups[:slices.Index(backups, later[0])])
-				breaks = append(breaks, Break{ended, later[0], cause, before})
+				breaks = append(breaks, Break{ended, later[0], cause, before, cause == unproven && len(later) > 1})
 			}
 		}
 	}
@@ -139,12 +140,11 @@ func (p Period) causeOfBreak(ctx context.Context, later []*Backup, periods []Per
 		}
 	}
 	switch {
-	case cause == startedOver || cause == wentBack || cause == unproven && len(later) == 1:
-		return cause
+	case cause == startedOver || cause == wentBack:
 	case !slices.ContainsFunc(later, hasKeys):
 		return emptied
 	}
-	return unbroken
+	return cause
 }
 
 // compare tells whether the history of next includes that of p.
@@ -180,7 +180,7 @@ func (p Period) compare(ctx context.Context, next Period) Cause {
 		return startedOver
 	case isRelated && !descends:
 		return wentBack
-	case descends, was.Origin.HasAOF && is.Origin.HasAOF && was.Server == is.Server && branch.ID == "":
+	case descends:
 		return unbroken
 	}
 	return unproven

@@ -143,10 +143,7 @@ func (n *node) stageAll(ctx context.Context) (tally, error) {
 	if err := n.admit(); err != nil {
 		return tally{}, err
 	}
-	names := []string{n.FileName}
-	if n.FileName == "" {
-		names = n.old.namesToLoad()
-	}
+	names := n.old.namesToLoad(n.FileName)
 	first := n.addStaged(names[0])
 	counts, err := n.stageSnapshot(ctx, first)
 	for _, name := range names[1:] {
@@ -155,8 +152,9 @@ func (n *node) stageAll(ctx context.Context) (tally, error) {
 		}
 	}
 	if len(names) > 1 {
-		n.Out.Say("The server may load any of %s, so each gets the data. --dbfilename names only one.",
-			strings.Join(names, ", "))
+		n.Out.Say("The server may load any of %s, so each gets the data.", strings.Join(names, ", "))
+	} else if len(n.old.data) == 0 {
+		n.Out.Say("The server must have dbfilename %s. Valkey and Redis also need appendonly no.", names[0])
 	}
 	// nodes.conf comes last, so that after a crash no node claims slots whose keys it lacks.
 	if shard := n.parts[0].Snapshot(); err == nil && shard.Slots != nil && shard.Number == 0 {

@@ -45,14 +45,15 @@ func (r *run) planSetup(ctx context.Context) error {
 		if !copies && isInUse {
 			break
 		}
-		differences, err := t.compareSetup(ctx, *record)
+		differences, err := r.compareSetup(ctx, t)
 		if err != nil {
 			return err
 		}
 		for _, d := range differences {
-			if d.Risk == settings.Access && (!copies || !d.Copyable()) {
+			isLasting := copies && d.Copyable() && settings.Save(ctx, nil, []settings.Difference{d}) == nil
+			if d.Risk == settings.Access && !isLasting {
 				return fmt.Errorf("%s would protect the data less than the backup's source did. %s\nChange that, or "+
-					"choose with --users-and-settings=yes or =no.", t.Addr, d.Text)
+					"pass --users-and-settings=no, or =yes for a target that has a config file.", t.Addr, d.Text)
 			}
 		}
 		t.getsSetup = copies
@@ -60,22 +61,26 @@ func (r *run) planSetup(ctx context.Context) error {
 	return nil
 }
 
-func (t *target) compareSetup(ctx context.Context, record settings.Record) ([]settings.Difference, error) {
+func (r *run) compareSetup(ctx context.Context, t *target) ([]settings.Difference, error) {
 	defer t.Close() // the server might close an idle connection
 	now, err := settings.Read(ctx, t.Conn)
 	if err != nil {
 		return nil, err
 	}
-	then, err := now.With(record)
+	then, err := now.With(*r.source.Setup)
 	if err != nil {
 		return nil, err
 	}
-	return settings.Compare(then, now, settings.Options{}), nil
+	keys := r.Keys
+	if r.source.Selected != nil && keys.IsAll() { // the keys of the other slots are in use
+		keys.Match = []string{"*"}
+	}
+	return settings.Compare(then, now, settings.Options{Keys: keys}), nil
 }
 
 // copySetup gives a target the users and settings, and names each change. The tool's own login stays valid.
 func (r *run) copySetup(ctx context.Context, t *target) error {
-	differences, err := t.compareSetup(ctx, *r.source.Setup) // the shards of a cluster of groups share theirs
+	differences, err := r.compareSetup(ctx, t) // the shards of a cluster of groups share theirs
 	if err != nil {
 		return err
 	}

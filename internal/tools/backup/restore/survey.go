@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"path/filepath"
@@ -57,13 +58,14 @@ func (d Directory) inspect() (found dirContents, err error) {
 
 // namesToLoad returns each name under which the server of the old data may look for the new. Its settings are unknown,
 // and an RDB file with another name than the default may be the server's own, or one that a user has set aside.
-// Without any, only the name of the AOF is known. Servers take an RDB file under that name for an AOF of the old kind.
-func (c dirContents) namesToLoad() []string {
+// With appendonly yes, Valkey and Redis load no snapshot, but take one with the AOF's name for an AOF of the old kind.
+func (c dirContents) namesToLoad(chosen string) []string {
 	names := slices.DeleteFunc(slices.Clone(c.snapshots), func(name string) bool { return matches(name, spareNames) })
-	if len(names) == 0 {
-		names = c.aofs
+	if chosen != "" {
+		names = nil
 	}
-	return slices.Compact(slices.Sorted(slices.Values(append(names, "dump.rdb"))))
+	names = slices.Concat(names, c.aofs, []string{cmp.Or(chosen, "dump.rdb")})
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // rdbMagics are how RDB files begin: with a name, and the first digit of their version.

@@ -47,7 +47,7 @@ func (r *run) try(ctx context.Context) (total tally, err error) {
 		return total, fmt.Errorf("%w\n%s %s", err, advice, strings.Join(append(types, r.SkipTypes...), ","))
 	}
 	if err == nil {
-		err = cmp.Or(total.conclude(r.Out, r.source), r.checkSelection(total))
+		err = cmp.Or(r.checkSelection(total), total.conclude(r.Out, r.source))
 	}
 	for to, bytes := range t.memory {
 		if err == nil {

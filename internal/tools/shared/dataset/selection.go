@@ -16,8 +16,8 @@ type Selection struct {
 	SourceDB, TargetDB int
 	// Match has glob patterns. A key has to match one, unless there are none.
 	Match []string
-	// Exclude has glob patterns for keys that nobody wants on the target. Unlike the keys that OneDB and Match leave
-	// out, they belong to no other application.
+	// Exclude has glob patterns for keys that stay as they are on both sides. Unlike the keys that OneDB and Match
+	// leave out, they belong to no other application.
 	Exclude []string
 }
 

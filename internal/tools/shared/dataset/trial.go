@@ -83,10 +83,10 @@ func (t *Trial) takesPieces(ctx context.Context, v dumped) bool {
 		}
 		return nil
 	})
+	defer t.target.Close()
 	if _, refusal := t.target.Do(ctx, "MULTI"); err != nil || refusal != nil { // the commands must not run
 		return false
 	}
-	defer t.target.Close()
 	replies, err := t.target.Pipeline(ctx, commands...)
 	isRefused := func(r client.Reply) bool { return r.Err != nil && !remote.Refused(r.Err, "OOM") }
 	return err == nil && !slices.ContainsFunc(replies, isRefused)

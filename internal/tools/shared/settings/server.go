@@ -15,6 +15,7 @@ import (
 	"net"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/config"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/remote"
 )
@@ -64,7 +65,7 @@ type Record struct {
 func (s *Server) Record() (Record, error) {
 	r := Record{s.aclList, map[string]string{}}
 	for name, setting := range s.settings {
-		if setting.shown() && !ignored(name) {
+		if _, isKnown := config.Lookup(name); isKnown && setting.shown() && !ignored(name) { // others may be secrets
 			r.Settings[name] = setting.value
 		}
 	}
