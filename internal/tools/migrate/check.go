@@ -110,16 +110,13 @@ func hasPatterns(s dataset.Selection) bool { return len(s.Match)+len(s.Exclude) 
 func (c *checker) summarize(ctx context.Context) error {
 	selection := c.options.Selection
 	c.Source, c.Target = c.source.summary(selection), c.target.summary(selection.Reversed())
-	if hasPatterns(selection) {
-		c.Source.Keys = 0
-		for _, survey := range c.surveys {
-			c.Source.Keys += survey.seen
-		}
-	}
-	if len(selection.Match) == 0 { // --replace deletes the keys that are excluded too
+	if !hasPatterns(selection) {
 		return nil
 	}
-	c.Target.Keys = 0
+	c.Source.Keys, c.Target.Keys = 0, 0
+	for _, survey := range c.surveys {
+		c.Source.Keys += survey.seen
+	}
 	for _, p := range c.target.primaries {
 		err := selection.Reversed().Scan(ctx, p.Conn, nil, 0, func(_ int, keys []string) error {
 			c.Target.Keys += int64(len(keys))
@@ -255,7 +252,7 @@ func (c *checker) targetData() {
 		return
 	}
 
-	const ifSure = "If you are sure that the target's data can be deleted, send it FLUSHALL first."
+	ifSure := fmt.Sprintf("If you are sure, first delete its keys %v yourself.", c.options.Selection.Reversed())
 	src, dst := c.source.primaries[0].info, c.target.primaries[0].info
 	hasFarMoreKeys := c.Target.Keys > 2*c.Source.Keys+fewKeys
 	switch {
@@ -270,14 +267,18 @@ func (c *checker) targetData() {
 	case c.Source.Keys == 0 && c.Target.Keys > 0:
 		c.refuse("The source is empty and the target is not. Are the URLs in the wrong order?")
 	case hasFarMoreKeys:
-		c.refuse("The target has far more keys than the source. Are the URLs in the wrong order? " + ifSure)
+		c.refuse("The target has far more keys than the source. Are the URLs in the wrong order? %s", ifSure)
 	case c.Target.Keys > 0 && wasPromotedFrom(src, dst):
-		c.refuse("The target has taken over from the source before, and has had writes since. " + ifSure)
-	case c.Target.Keys > 0 && c.lastCutOver.shows(src, dst):
-		c.refuse("The target has taken over from the source before, and may have had writes since. " + ifSure)
+		c.refuse("The target has taken over from the source before, and has had writes since. %s", ifSure)
+	case c.Target.Keys > 0 && c.hasMoved(func(r record) bool { return r.TookOver }):
+		c.refuse("The target has taken over from the source before, and may have had writes since. %s", ifSure)
 	case c.options.Replace:
 		c.replaces = true
 		c.warn("The target's keys %v will be replaced.", c.options.Selection.Reversed())
+		if c.Target.Keys > 0 && c.hasMoved(func(r record) bool { return r.From.Identity != c.source.party().Identity }) {
+			c.gaps[lossGap] = "The source has restarted or failed over since an earlier run. If it has lost writes, " +
+				"the target holds their last copy."
+		}
 	default:
 		c.refuse("The target is not empty. Pass --replace to delete its keys %v.", c.options.Selection.Reversed())
 	}

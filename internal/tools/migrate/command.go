@@ -150,7 +150,7 @@ var gapNames = []string{
 	sentinelNameGap, sentinelPasswordGap, verify.FunctionsGap, definitions.Details,
 	string(settings.Access), string(settings.Persistence), string(settings.Replication), string(settings.Eviction),
 	string(settings.Unknown), restartGap, lateGap, lossGap, "unrecorded", "writable",
-	"writers", "busy-keys", settingsGap,
+	"writers", "busy-keys", changedGap, settingsGap,
 }
 
 // defineComparing adds the options that a move shares with verify.

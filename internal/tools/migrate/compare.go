@@ -48,6 +48,9 @@ func Verify(ctx context.Context, o Options) error {
 	if result.Busy > 0 {
 		return ErrBusy
 	}
+	if result.Keys() == 0 && !o.Selection.IsAll() {
+		return remote.Markf(ErrIncomplete, "neither side has keys %v", o.Selection)
+	}
 	j.say(Done, "No differences. %s Source: %s. Target: %s.%s",
 		j.describeResult(result), j.source.scope(), j.target.scope(), j.describeAccepted())
 	return nil

@@ -165,7 +165,7 @@ func (c *liveCopy) prepareSource(ctx context.Context, p *server) error {
 
 // clear deletes the keys that the copy replaces on a primary of the target.
 func (c *liveCopy) clear(ctx context.Context, _ int, p *server) error {
-	if c.options.Selection.IsAll() {
+	if keys := c.options.Selection; keys.IsAll() && !hasPatterns(keys) {
 		_, err := p.Do(ctx, "FLUSHALL", "SYNC") // the new data needs the memory
 		if !remote.Refused(err) {
 			return err

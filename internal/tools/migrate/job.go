@@ -19,14 +19,14 @@ type job struct {
 	options        Options
 	source, target *side
 
-	swaps       bool         // the method is byReplication
-	tookOver    bool         // the target has taken over, in this run or an earlier one
-	hasReopened bool         // the run has lifted the fence of a target that has been a source before
-	writers     *writerWatch // nil unless the user has confirmed a cutover that cannot stop the writes
-	accepted    []string     // the accepted gaps that have been reported
-	problems    []string     // the texts of the others
-	warnedOnce  sync.Once    // about a state file
-	lastCutOver cutOverRecord
+	swaps       bool              // the method is byReplication
+	tookOver    bool              // the target has taken over, in this run or an earlier one
+	hasReopened bool              // the run has lifted the fence of a target that has been a source before
+	writers     *writerWatch      // nil unless the user has confirmed a cutover that cannot stop the writes
+	accepted    []string          // the accepted gaps that have been reported
+	problems    []string          // the texts of the others
+	warnedOnce  sync.Once         // about a state file
+	copiedSetUp map[string]string // the source's users and settings when they were copied; see sourceSetUp
 }
 
 func newJob(o Options) *job {
@@ -34,8 +34,6 @@ func newJob(o Options) *job {
 	o.Source.SentinelOption, o.Target.SentinelOption = "--source-sentinel", "--target-sentinel"
 	j := &job{options: o}
 	j.source, j.target = newSide(j, "source", o.Source), newSide(j, "target", o.Target)
-	src, dst := o.Source.Addr, o.Target.Addr
-	j.lastCutOver = cutOverRecord{j.stateFile("cut-over", min(src, dst)+" "+max(src, dst)), src, dst}
 	return j
 }
 

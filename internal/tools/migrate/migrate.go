@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/copier"
 	"sigrun/internal/tools/shared/deployment"
 	"sigrun/internal/tools/shared/remote"
@@ -43,10 +42,11 @@ type method interface {
 func Run(ctx context.Context, o Options) error {
 	j := newJob(o)
 	defer j.close()
-	if err := j.run(ctx); err != nil {
+	err := j.run(ctx)
+	if err != nil && j.source.found != nil {
 		return fmt.Errorf("%w\n%s", err, j.whoIsInCharge(ctx))
 	}
-	return nil
+	return err
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -55,8 +55,7 @@ func (j *job) run(ctx context.Context) error {
 		return err
 	}
 	src, dst := j.source.primaries[0].info, j.target.primaries[0].info
-	hasLostAll := j.target.sum(client.Info.Keys) == 0 && j.source.sum(client.Info.Keys) > 0
-	j.tookOver = j.lastCutOver.shows(src, dst) && !hasLostAll
+	j.tookOver = j.lastMove().TookOver
 	j.swaps = j.source.found.IsSingle() && src.Follows(dst) && !dst.IsReplica()
 	isOpen := func(s *serverFacts) bool { return !isRetired(s) }
 	if j.swaps || j.tookOver && !j.source.any(isOpen) {
@@ -83,6 +82,11 @@ func (j *job) repeatFinish(ctx context.Context) error {
 	if !j.tookOver {
 		gaps["unrecorded"] = "The source is a replica of the target, but no cutover between them is on record. " +
 			"Are the URLs in the wrong order?"
+	} else if j.lastMove().To.Identity != j.target.party().Identity {
+		gaps[lossGap] = "The target has restarted or failed over since the cutover, so check that it has kept the data."
+		if !j.swaps {
+			gaps[lossGap] += " To use the source again, send each of its servers " + j.source.primaries[0].howToOpen() + "."
+		}
 	}
 	if err := j.reportGaps(Checking, gaps); err != nil {
 		return err
@@ -155,6 +159,9 @@ func (j *job) move(ctx context.Context, report *Report) error {
 	gaps := verify.Gaps{}
 	j.source.settle(ctx, true, gaps) // a source that may have become a replica needs its login
 	j.target.settle(ctx, err == nil, gaps)
+	if errors.Is(err, ErrDeclined) {
+		j.say(CuttingOver, "%s", j.describeStandstill())
+	}
 	if err := cmp.Or(err, j.reportGaps(Copying, gaps)); err != nil {
 		return err
 	}
@@ -174,7 +181,7 @@ func (j *job) newMethod(ctx context.Context, report *Report) (method, error) {
 }
 
 func (j *job) copyAndCutOver(ctx context.Context, m method) error {
-	j.lastCutOver.remove() // the target's data is a copy from now on
+	j.record()
 	if err := m.copy(ctx); err != nil {
 		return err
 	}
@@ -188,7 +195,7 @@ func (j *job) copyAndCutOver(ctx context.Context, m method) error {
 		return err
 	}
 	j.tookOver = true
-	j.lastCutOver.record(j.source.primaries[0].info, j.target.primaries[0].info)
+	j.record()
 	return nil
 }
 
@@ -265,6 +272,9 @@ func (j *job) describeFuture(ctx context.Context, report *Report) (text string) 
 		return text
 	}
 	text += "\nTo roll back, run this command with the source and the target swapped"
+	if j.source.Sentinel != "" || j.target.Sentinel != "" {
+		text += ", also in the options for Sentinel"
+	}
 	if !j.stopsWrites() { // the source looks live
 		text += ", and with --replace"
 	}

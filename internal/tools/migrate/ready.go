@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -21,49 +22,17 @@ func (j *job) prepareCutOver(ctx context.Context) error {
 	if _, err := j.missingCommands(ctx, gaps); err != nil {
 		return err
 	}
-	if err := j.measureRoom(ctx, gaps); err != nil {
+	if err := cmp.Or(j.measureRoom(ctx, gaps), j.findChangedSetUp(ctx, gaps)); err != nil {
 		return err
 	}
 	for _, p := range j.target.primaries {
-		if err := persist(ctx, p, gaps); err != nil {
+		if err := p.Persist(ctx); errors.Is(err, remote.ErrNotOnDisk) {
+			addTo(gaps, string(settings.Persistence), fmt.Sprintf("The target has the copy, but %v.", err))
+		} else if err != nil {
 			return err
 		}
 	}
 	return j.recheckSetUp(ctx, CuttingOver, gaps)
-}
-
-// persist waits until the files of a primary have the copy, if it keeps any. An AOF is useless until its first rewrite
-// has ended, and the next save point may be an hour away.
-func persist(ctx context.Context, p *server, gaps verify.Gaps) error {
-	if p.info.InGroup() || p.setting("appendonly") == "" { // a server that hides its settings has a gap already
-		return nil
-	}
-	needsSnapshot := p.setting("save") != ""
-	err := remote.Poll(ctx, func() (bool, error) {
-		info, err := p.Info(ctx, "persistence")
-		hasAOF := info["aof_enabled"] == "1"
-		hasFailed := hasAOF && (info["aof_last_bgrewrite_status"] != "ok" || info["aof_last_write_status"] != "ok")
-		switch {
-		case err != nil, info["rdb_bgsave_in_progress"] == "1", info["aof_rewrite_in_progress"] == "1":
-			return false, err
-		case !hasAOF && needsSnapshot:
-			_, err := p.Do(ctx, "BGSAVE")
-			if remote.Refused(err, "in progress", "is active") { // another save has just begun
-				return false, nil
-			}
-			needsSnapshot = false
-			return false, err
-		case hasFailed, !hasAOF && p.setting("save") != "" && info["rdb_last_bgsave_status"] != "ok":
-			addTo(gaps, string(settings.Persistence), p.Addr+" cannot write its files. See its log.")
-			return true, nil
-		}
-		return info["aof_rewrite_scheduled"] != "1", nil
-	})
-	if remote.Refused(err) && !remote.MayBeFailover(err) {
-		addTo(gaps, string(settings.Persistence), fmt.Sprintf("The copy may not be on disk (%v).", err))
-		return nil
-	}
-	return err
 }
 
 // copyScripts loads the source's cached scripts into the target. A failure is only a warning, because the cache is

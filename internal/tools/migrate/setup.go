@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -217,6 +218,10 @@ func (j *job) copySetUp(ctx context.Context) error {
 	if j.options.CheckOnly || !j.options.CopyUsers && !j.options.CopySettings {
 		return nil
 	}
+	var err error
+	if j.copiedSetUp, err = j.sourceSetUp(ctx); err != nil {
+		return err
+	}
 	gaps := verify.Gaps{}
 	all, err := j.compareSetUps(ctx, gaps)
 	defer all.close()
@@ -259,6 +264,45 @@ func (j *job) copySetUp(ctx context.Context) error {
 		return err
 	}
 	return j.recheckSetUp(ctx, Copying, gaps)
+}
+
+// sourceSetUp returns the source's users and settings by name, as far as the options copy them.
+func (j *job) sourceSetUp(ctx context.Context) (map[string]string, error) {
+	source, items := j.source.primaries[0], map[string]string{}
+	server, err := settings.Read(ctx, source.Conn)
+	if err != nil {
+		return nil, err
+	}
+	record, _ := server.Record() // what the source hides is a gap already
+	if j.options.CopySettings && j.options.Selection.IsAll() {
+		items = record.Settings
+		for name := range source.changes.found { // this run has changed it
+			items[name] = j.copiedSetUp[name]
+		}
+	}
+	for _, line := range record.Users {
+		if words := strings.SplitN(line, " ", 3); j.options.CopyUsers {
+			items[words[0]+" "+words[1]] = line
+		}
+	}
+	return items, nil
+}
+
+// changedGap is the name of the gap for users and settings that have changed on the source since their copy.
+const changedGap = "changed-settings"
+
+func (j *job) findChangedSetUp(ctx context.Context, gaps verify.Gaps) error {
+	if j.copiedSetUp == nil {
+		return nil
+	}
+	now, err := j.sourceSetUp(ctx)
+	names := slices.AppendSeq(slices.Collect(maps.Keys(now)), maps.Keys(j.copiedSetUp))
+	names = slices.DeleteFunc(names, func(name string) bool { return now[name] == j.copiedSetUp[name] })
+	if slices.Sort(names); len(names) > 0 && err == nil {
+		gaps[changedGap] = "These have changed on the source since their copy: " + listSome(slices.Compact(names)) +
+			". Delete any revoked user on the target, and run this command again."
+	}
+	return err
 }
 
 // logInAnew gives the source's login to the run and to the Sentinels, once the target wants a password.

@@ -1,15 +1,14 @@
 package migrate
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
-	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -22,12 +21,27 @@ type stateFile struct {
 
 // stateFile returns the state file of a kind for the thing with that name.
 func (j *job) stateFile(kind, name string) stateFile {
+	return j.stateFileAt(kind + "-" + fingerprint(name) + ".json")
+}
+
+// stateFiles returns all state files of a kind.
+func (j *job) stateFiles(kind string) (files []stateFile) {
+	entries, _ := vfs.OS("").List(j.options.StateDir) // writing a file reports a folder that does not work
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), kind+"-") && strings.HasSuffix(entry.Name(), ".json") {
+			files = append(files, j.stateFileAt(entry.Name()))
+		}
+	}
+	return files
+}
+
+func (j *job) stateFileAt(name string) stateFile {
 	if j.options.StateDir == "" {
 		return stateFile{}
 	}
 	const warning = "Cannot use the state file, so a later run will not know what this one has changed (%v)."
 	warn := func(err error) { j.warnedOnce.Do(func() { j.out(Checking).Warn(warning, err) }) }
-	return stateFile{filepath.Join(j.options.StateDir, kind+"-"+fingerprint(name)+".json"), warn}
+	return stateFile{filepath.Join(j.options.StateDir, name), warn}
 }
 
 // fingerprint identifies a text without revealing it.
@@ -73,28 +87,4 @@ func (f stateFile) report(err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.warn(err)
 	}
-}
-
-// cutOverRecord holds the run IDs of the last cutover between two addresses, in either direction. After a copy by SCAN
-// from a source that cannot be fenced, nothing else shows that it happened.
-type cutOverRecord struct {
-	stateFile
-	source, target string // the addresses
-}
-
-type runIDs struct{ From, To string }
-
-// ids returns the run IDs. A service that has none is known only by its address.
-func (f cutOverRecord) ids(src, dst client.Info) runIDs {
-	return runIDs{cmp.Or(src["run_id"], f.source), cmp.Or(dst["run_id"], f.target)}
-}
-
-func (f cutOverRecord) record(src, dst client.Info) { f.write(f.ids(src, dst)) }
-
-// shows reports whether dst has taken over from src. One of them may have restarted since.
-func (f cutOverRecord) shows(src, dst client.Info) bool {
-	var last runIDs
-	f.read(&last)
-	now := f.ids(src, dst)
-	return last.From == now.From || last.To == now.To
 }

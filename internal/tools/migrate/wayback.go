@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/verify"
 )
 
 // Sigrun can hold far more than Valkey or Redis with the same maxmemory, because it compresses values and moves them to
@@ -82,6 +83,10 @@ func (j *job) keepWayBack(ctx context.Context) string {
 		return ""
 	}
 	limit, undo, err := j.limitTarget(context.WithoutCancel(ctx))
+	if first := j.target.primaries[0]; !first.info.InGroup() && !first.lacksConfigFile() {
+		undo, j.target.mayHaveSaved = undo+" and CONFIG REWRITE", true
+		j.target.save(context.WithoutCancel(ctx), verify.Gaps{}) // any trouble has shown in the save before this one
+	}
 	if err != nil {
 		return fmt.Sprintf("\nwarning: The data may outgrow the source. Give the target the source's maxmemory, "+
 			"value-compression no and tier-max-size 0 (%v).", err)

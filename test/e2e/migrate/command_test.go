@@ -16,12 +16,17 @@ import (
 // runMigrate runs the command. Every password in these tests contains "s3cret".
 func runMigrate(t *testing.T, status int, input string, args ...string) string {
 	t.Helper()
+	return runWithState(t, t.TempDir(), status, input, args...)
+}
+
+func runWithState(t *testing.T, state string, status int, input string, args ...string) string {
+	t.Helper()
 	args = slices.Concat([]string{"migrate"}, args, []string{"--max-pause", waitLimit.String()})
 	if !slices.Contains(args, "verify") { // the tests keep their connections to the source
 		args = append(args, "--drain", "0")
 	}
 	cmd := exec.Command(testkit.SigrunBinary(t), args...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != status || strings.Contains(string(out), "s3cret") {

@@ -245,7 +245,7 @@ func TestSentinelClientsMustFindTheGroup(t *testing.T) {
 	from, to := harness.StartSentinelGroup(t, kinds, kinds), harness.StartGroup(t, harness.Sigrun)
 	source, member := from.Sentinels[0].Addr, to.Leader()
 	check := "--check --source-sentinel " + harness.MonitoredName
-	contains(t, moveNow(t, 2, source, member.Public.Addr, check), "Set quorum-name main on each member")
+	contains(t, moveNow(t, 2, source, member.Public.Addr, check), "CONFIG SET quorum-name main")
 	member.Run("CONFIG SET quorum-name main")
 	moveNow(t, 0, source, member.Public.Addr, check)
 
@@ -353,4 +353,24 @@ func TestAddedUserReachesOnlyTheMovedKeys(t *testing.T) {
 		}
 	}
 	do(t, to, "AUTH shop secret; SET shop:2 v; AUTH blog secret; SELECT 2; SET post v")
+}
+
+func TestUsersThatChangeBeforeTheCutOverAreAProblem(t *testing.T) {
+	t.Parallel()
+	from, to := configured(t, oldKind), configured(t, harness.Sigrun)
+	do(t, from, "SET k v; ACL SETUSER revoked on >one ~* +@all")
+	m := between(t, from, to)
+	m.CopyUsers, m.CopySettings = true, true
+	m.onAsk = func() { do(t, from, "ACL DELUSER revoked; ACL SETUSER late on >two; CONFIG SET timeout 9000") }
+	m.fails(t, "since their copy: timeout, user late, user revoked.")
+	inCharge(t, from)
+}
+
+func TestLimitForTheWayBackOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	from, to := configured(t, harness.Valkey, "maxmemory 50mb"), configured(t, harness.Sigrun)
+	do(t, from, "SET k v")
+	contains(t, moveNow(t, 0, from.Addr, to.Addr), "and CONFIG REWRITE")
+	restart(to)
+	contains(t, strings.Join(to.Do("CONFIG", "GET", "value-compression").Texts(), " "), " no")
 }

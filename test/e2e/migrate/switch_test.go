@@ -103,7 +103,7 @@ func TestInteropWayBackStaysOpen(t *testing.T) {
 			do(t, old, "SET first 1")
 			m := between(t, old, new)
 			m.succeeds(t)
-			contains(t, m.output.String(), "method: "+c.method, "SET value-compression auto ", " maxmemory 67108864.")
+			contains(t, m.output.String(), "method: "+c.method, "SET value-compression auto ", " maxmemory 67108864")
 			contains(t, new.Run("CONFIG GET maxmemory").String(), fmt.Sprint(limit))
 
 			value := strings.Repeat("value", 200)
