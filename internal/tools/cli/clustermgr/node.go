@@ -89,6 +89,9 @@ func (n *node) clusterDoSlots(subcommand string, slots *hashslot.SlotSet) error 
 // info runs INFO or CLUSTER INFO.
 func (n *node) info(command ...string) (client.Info, error) {
 	r, err := n.do(command...)
+	if err == nil && slices.Contains(command, "keyspace") && !strings.Contains(r.Text, "# Keyspace") {
+		err = failf("[ERR] Node %s does not say which databases have keys.", n)
+	}
 	return client.ParseInfo(r.Text), err
 }
 
