@@ -58,7 +58,8 @@ func TestMigrate(t *testing.T) {
 			target.Do("SET", tag+"small:string", "something else")
 			spawn(t, "migrate verify %v %v", source.Addr, target.Addr).ExpectExit(1, "differ")
 
-			run(t, "", "migrate %v %v --yes --replace --accept restart --max-pause 5m "+option, source.Addr, target.Addr)
+			option += " --accept restart" // the source has no config file
+			run(t, "", "migrate %v %v --yes --replace --max-pause 5m "+option, source.Addr, target.Addr)
 			target.Disconnect()
 			expectData(target, digest)
 			target.Do("SET", "writable", "yes")

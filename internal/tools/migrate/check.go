@@ -275,7 +275,8 @@ func (c *checker) targetData() {
 	case c.options.Replace:
 		c.replaces = true
 		c.warn("The target's keys %v will be replaced.", c.options.Selection.Reversed())
-		if c.Target.Keys > 0 && c.hasMoved(func(r record) bool { return r.From.Identity != c.source.party().Identity }) {
+		isOfOtherProcess := func(r record) bool { return r.From.Identity != c.source.party().Identity }
+		if c.Target.Keys > 0 && c.hasMoved(isOfOtherProcess) {
 			c.gaps[lossGap] = "The source has restarted or failed over since an earlier run. If it has lost writes, " +
 				"the target holds their last copy."
 		}

@@ -85,7 +85,8 @@ func (j *job) repeatFinish(ctx context.Context) error {
 	} else if j.lastMove().To.Identity != j.target.party().Identity {
 		gaps[lossGap] = "The target has restarted or failed over since the cutover, so check that it has kept the data."
 		if !j.swaps {
-			gaps[lossGap] += " To use the source again, send each of its servers " + j.source.primaries[0].howToOpen() + "."
+			how := j.source.primaries[0].howToOpen()
+			gaps[lossGap] += " To use the source again, send each of its servers " + how + "."
 		}
 	}
 	if err := j.reportGaps(Checking, gaps); err != nil {

@@ -131,8 +131,8 @@ func TestLoginLastsUntilALaterRunCutsOver(t *testing.T) {
 	expectSetting(r.to, "masterauth", "earlier")
 	r.to.Expect("$1\r\nw", "GETDEL", "k")
 	files, err := os.ReadDir(r.StateDir)
-	if err != nil || len(files) != 1 || !strings.HasPrefix(files[0].Name(), "cut-over-") {
-		t.Errorf("state files = %v, %v, want only a cut-over file", files, err)
+	if err != nil || len(files) != 1 || !strings.HasPrefix(files[0].Name(), recordKind) {
+		t.Errorf("state files = %v, %v, want only the record of the move", files, err)
 	}
 }
 

@@ -3,7 +3,6 @@ package migrate
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"sigrun/internal/tools/shared/dataset"
 	"slices"
 )
@@ -36,7 +35,8 @@ func (r record) connects(from, to party) bool {
 func (j *job) records(from, to *side) (found []record) {
 	for _, file := range j.stateFiles(recordKind) {
 		r := record{file: file}
-		if file.read(&r); r.connects(from.party(), to.party()) {
+		file.read(&r)
+		if r.connects(from.party(), to.party()) {
 			found = append(found, r)
 		}
 	}
@@ -46,7 +46,7 @@ func (j *job) records(from, to *side) (found []record) {
 // lastMove returns the record of an earlier run with the same keys, or else the zero value.
 func (j *job) lastMove() record {
 	for _, r := range j.records(j.source, j.target) {
-		if reflect.DeepEqual(r.Keys, j.options.Selection) {
+		if r.Keys.Equal(j.options.Selection) {
 			return r
 		}
 	}
@@ -66,7 +66,7 @@ func (j *job) record() {
 	now := record{From: j.source.party(), To: j.target.party(), Keys: j.options.Selection, TookOver: j.tookOver}
 	forget := func(records []record, keys dataset.Selection) {
 		for _, r := range records {
-			if keys.IsAll() || reflect.DeepEqual(r.Keys, keys) {
+			if keys.IsAll() || r.Keys.Equal(keys) {
 				r.file.remove()
 			}
 		}

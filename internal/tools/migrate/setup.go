@@ -281,7 +281,8 @@ func (j *job) sourceSetUp(ctx context.Context) (map[string]string, error) {
 		}
 	}
 	for _, line := range record.Users {
-		if words := strings.SplitN(line, " ", 3); j.options.CopyUsers {
+		if j.options.CopyUsers {
+			words := strings.SplitN(line, " ", 3)
 			items[words[0]+" "+words[1]] = line
 		}
 	}
@@ -298,7 +299,8 @@ func (j *job) findChangedSetUp(ctx context.Context, gaps verify.Gaps) error {
 	now, err := j.sourceSetUp(ctx)
 	names := slices.AppendSeq(slices.Collect(maps.Keys(now)), maps.Keys(j.copiedSetUp))
 	names = slices.DeleteFunc(names, func(name string) bool { return now[name] == j.copiedSetUp[name] })
-	if slices.Sort(names); len(names) > 0 && err == nil {
+	slices.Sort(names)
+	if len(names) > 0 && err == nil {
 		gaps[changedGap] = "These have changed on the source since their copy: " + listSome(slices.Compact(names)) +
 			". Delete any revoked user on the target, and run this command again."
 	}

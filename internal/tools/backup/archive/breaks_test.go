@@ -76,7 +76,7 @@ func TestBreaksBetweenBackups(t *testing.T) {
 			prune(t, takeFrom(t, s, c.is), 1)
 		}
 		left := good(t, s)
-		if c.want == unbroken || c.want == unproven {
+		if c.want == unbroken {
 			want(t, left, left[len(left)-1])
 		} else if len(left) != 3 || left[0].ID != before.ID || firstCause(t, s) != c.want {
 			t.Errorf("%s: later backups have left %v, and the cause %q", name, ids(left), firstCause(t, s))

@@ -220,6 +220,7 @@ func TestImport(t *testing.T) {
 	o.fails("import @0 --cluster-from @1", "should not be a cluster node")
 
 	o.fails("import @0 --cluster-from @2", "1 keys in other databases than 0")
+	o.fails("import @0 --cluster-from "+harness.NewTerseProxy(t, source.Addr).Addr, "does not say which databases")
 	source.Expect(":2", "DBSIZE")
 	o.succeeds("import @0 --cluster-from @2 --cluster-copy -n 0", "Importing 2 keys", "1 keys in other databases stay")
 	o.expectValue(0, "b", "1")

@@ -24,6 +24,12 @@ type Selection struct {
 // IsAll reports whether s stands for whole servers, even if it excludes some keys.
 func (s Selection) IsAll() bool { return !s.OneDB && len(s.Match) == 0 }
 
+// Equal reports whether two selections have the same databases and patterns.
+func (s Selection) Equal(other Selection) bool {
+	return s.OneDB == other.OneDB && s.SourceDB == other.SourceDB && s.TargetDB == other.TargetDB &&
+		slices.Equal(s.Match, other.Match) && slices.Equal(s.Exclude, other.Exclude)
+}
+
 // HasDB reports whether a database of the source may have selected keys.
 func (s Selection) HasDB(db int) bool { return !s.OneDB || db == s.SourceDB }
 

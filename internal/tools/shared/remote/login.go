@@ -109,8 +109,8 @@ func (c *Conn) loginFailure(ctx context.Context, err error) error {
 	switch {
 	case HasCode(err, "LOADING", "BUSY", "ERR max number of clients"):
 		return Markf(ErrNotReady, "cannot log in to %s yet: %v", c.Addr, replyIn(err))
-	case HasCode(err, "NOAUTH"):
-		return fmt.Errorf("%s wants a password (NOAUTH)\n%s", c.Addr, c.PasswordHint)
+	case HasCode(err, "NOAUTH"): // the server's own text explains HELLO
+		return client.WithHint(fmt.Errorf("cannot log in to %s: NOAUTH It needs a password", c.Addr), c.PasswordHint)
 	case Refused(err):
 		reason, _, _ := strings.Cut(string(replyIn(err)), withArguments)
 		return client.WithHint(fmt.Errorf("cannot log in to %s: %s", c.Addr, reason), c.PasswordHint)
