@@ -341,6 +341,15 @@ func TestServerThatHadAnAOFOnceLoadsTheRestore(test *testing.T) {
 	n.Expect("$6\r\nbackup", "GET", "k")
 }
 
+func TestKeysExpireAfterABackupWithAPosition(test *testing.T) {
+	t, n := newTool(test), harness.StartFleet(test, harness.Sigrun, harness.Sigrun).Primary
+	n.Run("DEBUG SET-ACTIVE-EXPIRE 0")
+	n.Run("SET lasting v")
+	n.Do("EVAL", "for i = 1, 20000 do redis.call('SET', i, i, 'PX', 1) end", "0")
+	t.addBackup(n)
+	t.restore("--target", harness.Sigrun.Start(t).Addr).ends(0, "Restored 1 key ")
+}
+
 func TestRestoreOutlastsAKill(test *testing.T) {
 	t, n := newTool(test), harness.Sigrun.Start(test, "save 3600 1")
 	n.Run("SET k backup")

@@ -113,11 +113,12 @@ func (l Loader) load(ctx context.Context, p *archive.Part) (*scratch, error) {
 		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", p.ShardNumber(), p.Base.ID, err)
 	}
 	s.part = p
-	if isWholeFile(p) {
+	if !isWholeFile(p) || p.Start.ID != "" { // a server keeps the expired keys of a file that has a position
+		err = s.deleteIf(ctx, func(_ int, key string) bool { return !p.Slots.Has(hashslot.Slot([]byte(key))) })
+	}
+	if isWholeFile(p) && err == nil {
 		err = s.count(ctx)
 		s.expired = p.Snapshot().Keys - s.keys
-	} else {
-		err = s.deleteIf(ctx, func(_ int, key string) bool { return !p.Slots.Has(hashslot.Slot([]byte(key))) })
 	}
 	if err := cmp.Or(err, s.remove(ctx, l.SkipTypes), s.count(ctx)); err != nil {
 		s.close()
