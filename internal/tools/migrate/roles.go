@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/shared/deployment"
+	"sigrun/internal/tools/shared/remote"
 )
 
 func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"] == b["run_id"] }
@@ -70,8 +71,11 @@ func (s *side) writeState(ctx context.Context) string {
 		return "cannot be asked"
 	}
 	for _, p := range s.primaries {
-		p.Close()                                            // it may have broken
-		fence, _ := p.Do(ctx, "CONFIG", "GET", fenceSetting) // a server that forbids this has got no fence either
+		p.Close() // it may have broken
+		fence, err := p.Do(ctx, "CONFIG", "GET", fenceSetting)
+		if err != nil && !remote.Refused(err) { // a server that forbids this has got no fence either
+			return "cannot be asked"
+		}
 		switch info, err := p.Info(ctx, "default"); {
 		case err != nil:
 			return "cannot be asked"

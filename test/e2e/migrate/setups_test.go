@@ -348,7 +348,7 @@ func TestLedgerControl(t *testing.T) {
 	stop := app.writeTo([]*harness.Node{from}, 0)
 	do(t, from, "ACL SETUSER default -config|set")
 	m := between(t, from, to)
-	m.WritersStopped, m.Accept = true, append(m.Accept, "late-writes", "writers")
+	m.WritersStopped, m.Accept = true, append(m.Accept, "late-writes", "writers", "busy-keys")
 	m.succeeds(t)
 	app.advance()
 	stop()

@@ -50,7 +50,8 @@ func TestOtherToolsOnShards(t *testing.T) {
 	single := harness.Sigrun.Start(t)
 	expectOutput(t, false, "1001 different", "migrate verify "+follower.Addr+" "+single.Addr)
 	expectOutput(t, true, "Sampled 1001 keys", cli+"-c --bigkeys")
-	expectOutput(t, true, "passed for all 16384 slots on 2 shards", "migrate --check "+follower.Addr+" "+single.Addr)
+	expectOutput(t, true, "passed for all 16384 slots on 2 shards",
+		"migrate --check --accept persistence,replicas "+follower.Addr+" "+single.Addr)
 	expectOutput(t, false, "The source is empty", "migrate --scan --yes "+single.Addr+" "+follower.Addr)
 	single.Do("SET", "{b}imported", "v")
 	expectOutput(t, true, " to "+s.Groups[0].Leader().Public.Addr,

@@ -132,10 +132,15 @@ func (d *Deployment) askAt(ctx context.Context, at client.Endpoint, id string) (
 	}
 	// A group's leader that has lost its majority reports itself as a replica.
 	p.isDown = client.ParseInfo(state.Text)["cluster_state"] == "fail" || p.Info.IsReplica()
+	return p, cmp.Or(p.shardTrouble(), trouble), nil
+}
+
+// shardTrouble returns what a coordinator knows to be under way in its cluster of groups.
+func (p *Primary) shardTrouble() error {
 	if text := p.Info.ShardTrouble(); text != "" && p.OwnNumber() == Coordinator {
-		trouble = unsettledf("%s; try again when that has ended, or after QUORUM SHARD PAUSE", text)
+		return unsettledf("%s; try again when that has ended, or after QUORUM SHARD PAUSE", text)
 	}
-	return p, trouble, nil
+	return nil
 }
 
 // endedMigrations are the final states in CLUSTER GETSLOTMIGRATIONS.

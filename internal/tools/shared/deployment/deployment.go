@@ -89,7 +89,7 @@ func (d *Deployment) FindAgain(ctx context.Context) (*Deployment, error) {
 }
 
 func find(ctx context.Context, seed Seed, addr string) (*Deployment, error) {
-	d, err := survey(ctx, seed, addr)
+	d, err := survey(ctx, seed, addr, false)
 	if err == nil && d.trouble != nil {
 		return nil, d.trouble
 	}
@@ -116,8 +116,9 @@ func (d *Deployment) ask(ctx context.Context) (p *Primary, err error) {
 	return d.seed.describe(ctx, server)
 }
 
-// survey is like find, but returns a cluster whose primaries all answer even if it has trouble.
-func survey(ctx context.Context, seed Seed, addr string) (*Deployment, error) {
+// survey is like find, but may return a cluster whose primaries all answer even if it has trouble. It always does with
+// mayMove.
+func survey(ctx context.Context, seed Seed, addr string, mayMove bool) (*Deployment, error) {
 	d := &Deployment{seed: seed, asked: addr}
 	p, err := d.ask(ctx)
 	if err != nil {
@@ -129,6 +130,8 @@ func survey(ctx context.Context, seed Seed, addr string) (*Deployment, error) {
 	case seed.Alone && p.Info.InGroup():
 	case p.OwnNumber() == 0:
 		return nil, fmt.Errorf("%s is not a shard of a cluster: %s", p.Addr, p.Info["shard_problem"])
+	case !mayMove && p.shardTrouble() != nil: // a shard that hangs may be why, so do not wait for it
+		return nil, p.shardTrouble()
 	case d.isCluster:
 		return d, d.askCluster(ctx, p)
 	}

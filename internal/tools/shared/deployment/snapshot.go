@@ -78,7 +78,7 @@ func (seed Seed) Snapshot(ctx context.Context, maxWait, maxPause time.Duration, 
 }
 
 func (s *Snapshot) begin(ctx context.Context, seed Seed, maxPause time.Duration) error {
-	d, err := survey(ctx, seed, seed.Addr)
+	d, err := survey(ctx, seed, seed.Addr, true)
 	if err != nil {
 		return err
 	}
