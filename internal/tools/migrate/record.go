@@ -3,8 +3,9 @@ package migrate
 import (
 	"cmp"
 	"fmt"
-	"sigrun/internal/tools/shared/dataset"
 	"slices"
+
+	"sigrun/internal/tools/shared/dataset"
 )
 
 // A run leaves a record when it begins to copy, and completes it at the cutover. After a move by SCAN or of some keys,
@@ -33,14 +34,22 @@ func (r record) connects(from, to party) bool {
 
 // records returns those of the moves from one side to the other.
 func (j *job) records(from, to *side) (found []record) {
+	found = []record{j.olderRecord(from, to)}
 	for _, file := range j.stateFiles(recordKind) {
 		r := record{file: file}
 		file.read(&r)
-		if r.connects(from.party(), to.party()) {
-			found = append(found, r)
-		}
+		found = append(found, r)
 	}
-	return found
+	return slices.DeleteFunc(found, func(r record) bool { return !r.connects(from.party(), to.party()) })
+}
+
+// olderRecord reads the file in which earlier releases noted a cutover. It has only the two run IDs, and connects no
+// sides if there is none.
+func (j *job) olderRecord(from, to *side) record {
+	file := j.stateFile("cut-over", min(from.Addr, to.Addr)+" "+max(from.Addr, to.Addr))
+	var ids struct{ From, To string }
+	file.read(&ids)
+	return record{From: party{from.Addr, ids.From}, To: party{to.Addr, ids.To}, TookOver: true, file: file}
 }
 
 // lastMove returns the record of an earlier run with the same keys, or else the zero value.

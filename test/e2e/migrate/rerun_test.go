@@ -1,7 +1,12 @@
 package migrate
 
 import (
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 	"strings"
 	"testing"
@@ -76,4 +81,17 @@ func TestVerifyOfNoKeysDecidesNothing(t *testing.T) {
 	from, to := configured(t, harness.Sigrun), configured(t, harness.Sigrun)
 	do(t, from, "SET shop:1 v")
 	contains(t, runMigrate(t, 3, "", "verify", from.Addr, to.Addr, "--match", "shpo:*"), "neither side has keys")
+}
+
+func TestCutOverOfAnEarlierReleaseIsRemembered(t *testing.T) {
+	t.Parallel()
+	from, to, state := configured(t, harness.Sigrun), configured(t, harness.Sigrun), t.TempDir()
+	do(t, from, "SET order new")
+	do(t, to, "SET order paid")
+	name := sha256.Sum256([]byte(min(from.Addr, to.Addr) + " " + max(from.Addr, to.Addr)))
+	path := filepath.Join(state, "sigrun", "migrate", fmt.Sprintf("cut-over-%x.json", name[:16]))
+	content := fmt.Appendf(nil, `{"From":%q,"To":%q}`, from.Info("server")["run_id"], to.Info("server")["run_id"])
+	testkit.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
+	output := runWithState(t, state, 2, "", from.Addr, to.Addr, "--replace", "--yes")
+	contains(t, output, "has taken over from the source before")
 }
