@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/verify"
 )
 
@@ -82,18 +83,27 @@ func (j *job) keepWayBack(ctx context.Context) string {
 	if !j.limitsTarget() {
 		return ""
 	}
-	limit, undo, err := j.limitTarget(context.WithoutCancel(ctx))
-	if first := j.target.primaries[0]; !first.info.InGroup() && !first.lacksConfigFile() {
-		undo, j.target.mayHaveSaved = undo+" and CONFIG REWRITE", true
-		j.target.save(context.WithoutCancel(ctx), verify.Gaps{}) // any trouble has shown in the save before this one
-	}
+	ctx = context.WithoutCancel(ctx)
+	limit, undo, err := j.limitTarget(ctx)
 	if err != nil {
 		return fmt.Sprintf("\nwarning: The data may outgrow the source. Give the target the source's maxmemory, "+
 			"value-compression no and tier-max-size 0 (%v).", err)
 	}
-	return fmt.Sprintf("\nSo that the data still fits the source, the target neither compresses nor offloads values, "+
+	text := fmt.Sprintf("\nSo that the data still fits the source, the target neither compresses nor offloads values, "+
 		"and each of its primaries holds at most %s.\n"+
-		"When you no longer need to roll back, send each of its servers CONFIG SET%s.", megabytes(limit), undo)
+		"When you no longer need to roll back, send each of its servers CONFIG SET%s", megabytes(limit), undo)
+	if j.target.primaries[0].info.InGroup() {
+		return text + "."
+	}
+	err = j.target.visit(ctx, j.target.endpoints(), verify.Gaps{}, func(conn *remote.Conn) error {
+		_, err := doWithRetry(ctx, conn, "CONFIG", "REWRITE")
+		return err
+	})
+	if err != nil {
+		return fmt.Sprintf("%s.\nwarning: The target cannot save these limits, so set them again after a restart (%v).",
+			text, err)
+	}
+	return text + " and CONFIG REWRITE."
 }
 
 // limitTarget turns off compression and the tier, and lowers maxmemory. It returns the new limit, and the arguments of

@@ -374,3 +374,15 @@ func TestLimitForTheWayBackOutlastsARestart(t *testing.T) {
 	restart(to)
 	contains(t, strings.Join(to.Do("CONFIG", "GET", "value-compression").Texts(), " "), " no")
 }
+
+func TestUnsavedLimitForTheWayBackIsReported(t *testing.T) {
+	t.Parallel()
+	withoutFile, unable := harness.Sigrun.Start(t), configured(t, harness.Sigrun)
+	testkit.NoError(t, os.Remove(unable.ConfigFile))
+	testkit.NoError(t, os.Mkdir(unable.ConfigFile, 0o700))
+	for _, to := range []*harness.Node{withoutFile, unable} {
+		from := configured(t, harness.Valkey, "maxmemory 50mb")
+		do(t, from, "SET k v")
+		contains(t, moveNow(t, 0, from.Addr, to.Addr), "cannot save these limits")
+	}
+}
