@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sigrun/internal/testkit"
-	"sigrun/test/harness"
 	"strings"
 	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // These tests are about what a run knows of earlier ones.
