@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/tools/shared/cmdline"
 	"sigrun/internal/tools/shared/gateway"
 	"sigrun/internal/tools/shared/report"
+	"sigrun/internal/tools/shared/settings"
 	"sigrun/internal/tools/shared/topology"
 )
 
@@ -74,12 +75,8 @@ func showStatus(ctx context.Context, out report.Printer, member client.Endpoint)
 	subject, problems := "group", []string{found.Problem}
 	for _, n := range found.Nodes {
 		problem := cmp.Or(n.Error, n.Problem)
-		if problem == "" && n.Shard != 0 && n.Role == topology.Primary { // a cluster knows little of its groups
-			reply, err := g.Do(ctx, gateway.Target{Node: n.Addr}, "INFO", "quorum")
-			problem = client.ParseInfo(reply.Text)["quorum_problem"]
-			if err != nil {
-				problem = err.Error()
-			}
+		if problem == "" && n.Role == topology.Primary {
+			problem = askLeader(ctx, g, n)
 		}
 		if problem != "" {
 			problems = append(problems, n.Addr+": "+problem)
@@ -103,6 +100,31 @@ func showStatus(ctx context.Context, out report.Printer, member client.Endpoint)
 	}
 	out.Say("The %s is healthy.", subject)
 	return nil
+}
+
+// askLeader returns a problem that only the leader knows, or "".
+func askLeader(ctx context.Context, g *gateway.Gateway, leader *topology.Node) string {
+	at := gateway.Target{Node: leader.Addr}
+	reply, err := g.Do(ctx, at, "INFO", "quorum", "replication")
+	if err != nil {
+		return err.Error()
+	}
+	info := client.ParseInfo(reply.Text)
+	if info["min_slaves_good_slaves"] != "" {
+		wanted, err := g.Do(ctx, at, "CONFIG", "GET", "min-replicas-to-write")
+		switch {
+		case err != nil:
+			return "cannot tell whether it has enough replicas to take writes: " + err.Error()
+		case wanted.At(1).Int() >= settings.FenceStep:
+			return "It refuses writes, because 'sigrun migrate' has raised min-replicas-to-write to move its data away."
+		case wanted.At(1).Int() > info.Int("min_slaves_good_slaves"):
+			return "It refuses writes, because it has fewer replicas than min-replicas-to-write."
+		}
+	}
+	if leader.Shard == 0 { // the topology has the problem of a single group
+		return ""
+	}
+	return info["quorum_problem"]
 }
 
 func listMembers(out report.Printer, nodes []*topology.Node) error {

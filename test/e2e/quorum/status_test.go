@@ -27,6 +27,24 @@ func TestStatus(t *testing.T) {
 	awaitStatus(t, leader, 1, followers[0].Public.Addr+` +down(.|\n)*PROBLEM: `)
 }
 
+func TestGroupThatRefusesWritesIsNotHealthy(t *testing.T) {
+	g := startThree(t)
+	leader := g.Leader().Public
+	for _, c := range []struct {
+		replicas string
+		status   int
+		text     string
+	}{
+		{"2000000", 1, "PROBLEM: .*'sigrun migrate' has raised"},
+		{"3", 1, "PROBLEM: .*fewer replicas than"},
+		{"2", 0, "is healthy"},
+	} {
+		leader.Run("CONFIG SET min-replicas-to-write %s", c.replicas)
+		awaitStatus(t, g.Followers()[0].Public.Addr, c.status, c.text)
+		leader.Expect([]string{"+OK", "-NOREPLICAS"}[c.status], "SET", "k", "v")
+	}
+}
+
 func TestStatusNamesTheProblemsOfEachShard(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
