@@ -50,6 +50,10 @@ func printFindings(out report.Printer, args []string) error {
 		fields := map[string]any{"file": f.File, "line": f.Line, "message": f.Message, "fatal": f.Fatal}
 		out.Result("finding", fields, "%v", f)
 	}
+	isForSentinel := func(f config.Finding) bool { return strings.Contains(f.Message, config.NeedsSentinelMode) }
+	if slices.ContainsFunc(findings, isForSentinel) {
+		return errors.New("This is the file of a Sentinel. Check it with 'sigrun check-config FILE --sentinel'.")
+	}
 	if slices.ContainsFunc(findings, isFatal) {
 		return errors.New("Sigrun would not start with this configuration.")
 	}

@@ -30,6 +30,7 @@ func TestMigrateChecksAConfigFile(t *testing.T) {
 	for name, text := range map[string]string{
 		"roles.conf": withRole, "acl.conf": "aclfile users.acl", "users.acl": "# as in Redis 8.8\n" + withRole,
 		"comment.conf": "maxmemory 1gb # enough", "norole.conf": "user ada role=missing",
+		"sentinel.conf": "sentinel monitor prod 127.0.0.1 6379 2",
 	} {
 		testkit.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
@@ -37,4 +38,6 @@ func TestMigrateChecksAConfigFile(t *testing.T) {
 	sigrun.expect(t, "", "migrate --check acl.conf", 0, "no errors")
 	sigrun.expect(t, "", "migrate --check comment.conf", 1, "does not start a comment")
 	sigrun.expect(t, "", "migrate --check norole.conf", 1, "role does not exist")
+	sigrun.expect(t, "", "migrate --check sentinel.conf", 1, "check-config FILE --sentinel")
+	sigrun.expect(t, "", "check-config sentinel.conf --sentinel", 0, "no errors")
 }

@@ -430,13 +430,16 @@ func (l *loader) defineRole(ln *line) error {
 	return nil
 }
 
+// NeedsSentinelMode is the reason why a server refuses the lines of a Sentinel.
+const NeedsSentinelMode = "sentinel directive while not in sentinel mode"
+
 // sentinel stores a "sentinel ..." line. The bare word only selects Sentinel mode, and is skipped.
 func (l *loader) sentinel(ln *line) error {
 	if len(ln.words) == 1 {
 		return nil
 	}
 	if !l.s.opt.Sentinel {
-		return l.wrong(ln, "sentinel directive while not in sentinel mode")
+		return l.wrong(ln, NeedsSentinelMode)
 	}
 	d := &l.s.directives
 	d.Sentinel = append(d.Sentinel, SentinelLine{ln.words[1:], ln.num, ln.redacted(), ln.file, ln.hint()})
