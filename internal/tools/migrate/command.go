@@ -181,7 +181,7 @@ func (c *commandLine) defineMove(cmd *cobra.Command) {
 	set.BoolVar(&c.Replace, "replace", false, "overwrite a target that has data")
 	set.BoolVar(&c.Scan, "scan", false, "copy with SCAN and DUMP even if replication is possible")
 	set.BoolVar(&c.NoWayBack, "no-way-back", false,
-		"the source will not follow the target, which may grow beyond the source's maxmemory")
+		"prepare no rollback, so that the target may grow beyond the source's maxmemory")
 	set.DurationVar(&c.Drain, "drain", time.Minute,
 		"after the cutover, close the connections of the source's clients for at most this `DURATION`")
 	set.BoolVar(&c.WritersStopped, "writers-stopped", false, "promise to stop all writers yourself before the cutover")

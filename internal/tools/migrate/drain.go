@@ -57,7 +57,7 @@ func (j *job) drain(ctx context.Context) {
 		case len(servers) == 0:
 			return
 		case roundsLeft == 0:
-			j.say(Draining, "No client is connected to %s.", listAddrs(servers))
+			j.say(Draining, "No client is connected to %s at the moment.", listAddrs(servers))
 			return
 		case clock.Real.Mono() > deadline || !clock.SleepContext(ctx, drainPeriod):
 			j.out(Draining).Warn("The source was last used by %s. When they are set up for the target, "+

@@ -53,7 +53,7 @@ func (r *Report) text() string {
 		text += fmt.Sprintf("%s %d %s", separator, r.Types[kind], kind)
 		separator = ","
 	}
-	text += fmt.Sprintf("\nmethod: %s; way back: %s", r.Method, yesNo(r.WayBack))
+	text += fmt.Sprintf("\nmethod: %s; way back: %s", r.Method, r.wayBackText())
 	for _, warning := range r.Warnings {
 		text += "\nwarning: " + warning
 	}
@@ -61,6 +61,16 @@ func (r *Report) text() string {
 		text += "\nPROBLEM: " + problem
 	}
 	return text
+}
+
+func (r *Report) wayBackText() string {
+	switch {
+	case !r.WayBack:
+		return "no"
+	case r.Method == byReplication:
+		return "yes"
+	}
+	return "yes, by a full copy"
 }
 
 func (s Summary) text() string {
@@ -99,10 +109,3 @@ func resultText(r *verify.Result) string {
 }
 
 func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/(1<<20)) }
-
-func yesNo(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "no"
-}

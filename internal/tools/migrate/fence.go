@@ -169,7 +169,11 @@ func (c *checker) cutOver() {
 		return
 	}
 
-	c.warn("The source will not receive the writes that follow the cutover. A rollback copies all data back.")
+	c.warn("The source will not receive the writes that follow the cutover, so a rollback copies all data back.")
+	if c.canFence() {
+		c.warn("To stop the writes to the source for good, the cutover raises %s on each of its servers, "+
+			"and saves that, with CONFIG REWRITE where there is a config file.", fenceSetting)
+	}
 	if c.target.any(hidesStatistics) {
 		c.warn("The target has no statistics, so writes must stop for a whole comparison of the data.")
 		if !c.options.Selection.IsAll() {

@@ -106,7 +106,7 @@ func (j *job) describeAccepted() string {
 	if len(j.accepted) == 0 {
 		return ""
 	}
-	return " Left out by --accept: " + strings.Join(j.accepted, ", ") + "."
+	return " You have accepted: " + strings.Join(j.accepted, ", ") + "."
 }
 
 // reportResult reports a result, and returns ErrDifferent or ErrIncomplete if it shows a difference or a gap.

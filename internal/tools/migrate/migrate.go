@@ -250,8 +250,12 @@ func (j *job) finish(ctx context.Context, whenSaved func()) error {
 }
 
 func (j *job) howToSwitch() string {
-	if j.target.Sentinel != "" {
-		return "Point your applications to that Sentinel and its peers now."
+	switch {
+	case j.target.Sentinel != "":
+		return "Point your applications to that Sentinel and its peers now, with the login that those want, if any."
+	case j.source.Sentinel != "" && j.target.primaries[0].info.InGroup():
+		return "Point your applications to it now. Those that use Sentinel take all members as their Sentinels, " +
+			"with the group's password. 'sigrun quorum status' lists the members."
 	}
 	return "Point your applications to it now."
 }
@@ -265,7 +269,8 @@ func (j *job) describeFuture(ctx context.Context, report *Report) (text string) 
 	case j.swaps:
 		text = fmt.Sprintf("%s is its replica, and keeps the new primary's login in %s.", src, loginNames)
 	case j.canFence():
-		text = src + " refuses writes, and its data is now stale."
+		text = fmt.Sprintf("%s refuses writes with NOREPLICAS, and its data is now stale. A rollback lifts that. "+
+			"To lift it without one, send each of its servers %s.", src, j.source.primaries[0].howToOpen())
 	default:
 		text = src + " still accepts writes, so keep its writers stopped."
 	}
@@ -278,6 +283,9 @@ func (j *job) describeFuture(ctx context.Context, report *Report) (text string) 
 	}
 	if !j.stopsWrites() { // the source looks live
 		text += ", and with --replace"
+	}
+	if j.target.primaries[0].info.InGroup() && !j.source.primaries[0].info.InGroup() {
+		text += ". Leaving a group means less protection, which you confirm with --accept persistence,replicas"
 	}
 	return text + "." + j.keepWayBack(ctx)
 }

@@ -109,6 +109,9 @@ func (j *job) whoIsInCharge(ctx context.Context) string {
 	case j.tookOver, j.swaps && j.source.primaries[0].info.Follows(j.target.primaries[0].info):
 		verdict = "The target is"
 	}
+	if states[1] == takesWrites && verdict == "The source is" {
+		states[1] = "has not taken over, so keep applications away from it"
+	}
 	return fmt.Sprintf("%s in charge: the source %s %s, and the target %s %s",
 		verdict, j.source.name(), states[0], j.target.name(), states[1])
 }

@@ -153,3 +153,10 @@ func (c *settingChanges) finish(ctx context.Context, keepLogin bool) error {
 	}
 	return c.restore(ctx, spared)
 }
+
+func yesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}

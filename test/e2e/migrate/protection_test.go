@@ -256,6 +256,25 @@ func TestSentinelClientsMustFindTheGroup(t *testing.T) {
 	contains(t, moveNow(t, 2, ":s3cret@"+source, ":s3cret@"+member.Public.Addr, check), wanted)
 }
 
+// The last message of each run says all that the next step needs.
+func TestAdviceLeadsToAGroupAndBack(t *testing.T) {
+	t.Parallel()
+	kinds := []harness.Kind{oldKind}
+	old, member := harness.StartSentinelGroup(t, kinds, kinds), group(t).Leader().Public
+	member.Run("CONFIG SET quorum-name %s", harness.MonitoredName)
+	sentinel, primary := old.Sentinels[0].Addr, old.Servers[0]
+	do(t, primary, "SET k v; CONFIG SET protected-mode yes")
+	const accept, lift = "--accept persistence,replicas", "CONFIG SET min-replicas-to-write 0"
+	contains(t, moveNow(t, 0, sentinel, member.Addr, "--source-sentinel", harness.MonitoredName),
+		"way back: yes, by a full copy", "all members as their Sentinels", lift, accept)
+	primary.Expect("-NOREPLICAS", "SET", "k", "w")
+
+	contains(t, moveNow(t, 0, member.Addr, sentinel, "--target-sentinel", harness.MonitoredName, accept), lift)
+	do(t, primary, "SET k w")
+	member.Expect("-NOREPLICAS", "SET", "k", "w")
+	do(t, member, lift+"; SET k w")
+}
+
 // setUpOf returns all that a server shows of its settings and users, and its config file.
 func setUpOf(t *testing.T, s *harness.Node) string {
 	file, err := os.ReadFile(s.ConfigFile)
