@@ -84,6 +84,9 @@ func TestEachCommandHasHelp(t *testing.T) {
 		if option := regexp.MustCompile(`--\S+ (string\w*|int|duration|func)  `).FindString(help); option != "" {
 			t.Errorf("%s: %s needs a name for its value, in backquotes", path, option)
 		}
+		if strings.Contains(help, "[=true") {
+			t.Errorf("%s shows a value for a switch", path)
+		}
 	})
 }
 

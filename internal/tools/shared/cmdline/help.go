@@ -127,7 +127,10 @@ func describeFlags(flags []*pflag.Flag, width int) string {
 		} else if f.Name != "help" {
 			shown := *f
 			shown.Usage = f.Annotations[quotedKey][0]
-			shown.NoOptDefVal = "" // or each switch would end with [=true|false]
+			shown.NoOptDefVal = "" // the text names an optional value
+			if f.Value.Type() == "bool" {
+				shown.Value = struct{ pflag.Value }{f.Value} // with IsBoolFlag, its name would end with [=true|false]
+			}
 			common.AddFlag(&shown)
 		}
 	}
