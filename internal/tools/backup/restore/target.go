@@ -139,7 +139,7 @@ func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int))
 	if copier.Skipped > 0 {
 		t.gaps["types"] = "some keys have a type that can be restored only with --dir"
 	}
-	err = copier.CopyRules(ctx)
+	err = copier.Flush(ctx)
 	if copier.RuleRefusal != nil {
 		t.gaps["rules"] = copier.RuleRefusal.Error()
 	}

@@ -180,13 +180,10 @@ func (w *worker) compactionsOf(ctx context.Context, db int, series []string) (de
 // flushValues sends the queued values, and then copies the compaction rules that their restore has deleted.
 func (w *worker) flushValues(ctx context.Context) error {
 	for _, t := range w.targets {
-		if err := t.flushValues(ctx); err != nil {
+		if err := t.values.Flush(ctx); err != nil {
 			return err
 		}
-		if err := t.rules.CopyRules(ctx); err != nil {
-			return err
-		}
-		if refusal := t.rules.RuleRefusal; refusal != nil {
+		if refusal := t.values.RuleRefusal; refusal != nil {
 			w.ruleRefusal.Store(&refusal)
 		}
 	}

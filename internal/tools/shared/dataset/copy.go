@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/tools/shared/remote"
 )
 
-// DumpBatch is how many whole values are in memory at a time.
+// DumpBatch is how many whole values are read at a time.
 const DumpBatch = 32
 
 // Value is a key of a source with its content.
@@ -78,9 +78,9 @@ func Convert(payload string, version int) (string, error) {
 	return string(converted), err
 }
 
-// Restore writes values to the selected database of a server that reads an RDB version, and deletes the keys of those
+// restore writes values to the selected database of a server that reads an RDB version, and deletes the keys of those
 // without a payload. With keepExisting, it leaves every key alone that the server has.
-func Restore(ctx context.Context, target *remote.Conn, version int, values []Value, keepExisting bool) error {
+func restore(ctx context.Context, target *remote.Conn, version int, values []Value, keepExisting bool) error {
 	if err := target.LiftLimits(ctx); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func Restore(ctx context.Context, target *remote.Conn, version int, values []Val
 		if err != nil {
 			return err
 		}
-		return Restore(ctx, target, version, values[i+1:], keepExisting)
+		return restore(ctx, target, version, values[i+1:], keepExisting)
 	}
 	return sendAll(ctx, target, values, commands)
 }
@@ -138,46 +138,6 @@ func (v Value) command(keepExisting bool) remote.Command {
 		return restore[:len(restore)-1]
 	}
 	return restore
-}
-
-// Copier copies keys from a Sigrun that no client writes to. It is not safe for concurrent use.
-type Copier struct {
-	Rules
-	// KeepsExisting makes the copier leave every key alone that the target has.
-	KeepsExisting bool
-	Skipped       int64 // keys whose type package dataset does not know
-
-	version int
-}
-
-// New returns a copier for the two connections of p. target is the INFO of its target.
-func New(p Pair, target client.Info) *Copier {
-	return &Copier{Rules: Rules{Pair: p}, version: DumpVersion(target)}
-}
-
-// CopyKeys overwrites keys on the target, and deletes those that the source does not have.
-func (c *Copier) CopyKeys(ctx context.Context, db int, keys []string) error {
-	if err := c.Select(ctx, db); err != nil {
-		return err
-	}
-	var dumper Dumper
-	for batch := range slices.Chunk(keys, DumpBatch) {
-		replies, err := c.Source.Pipeline(ctx, dumper.Commands(batch)...)
-		if err != nil {
-			return err
-		}
-		values, err := dumper.Parse(c.Source, batch, replies)
-		if err != nil {
-			return err
-		}
-		values = slices.DeleteFunc(values, func(v Value) bool { return !IsKnownType(v.Kind) })
-		c.Skipped += int64(len(batch) - len(values))
-		c.Note(db, values)
-		if err := Restore(ctx, c.Target, c.version, values, c.KeepsExisting); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // oomTimeout is how long a target may refuse all writes for lack of memory. Sigrun does so for a moment when it has to

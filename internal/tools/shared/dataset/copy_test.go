@@ -33,6 +33,13 @@ func newRig(t *testing.T) *rig {
 
 func (r *rig) copier() *Copier { return New(r.Pair, client.Info(r.to.Info("server"))) }
 
+func copyKeys(t *testing.T, c *Copier, keys ...string) error {
+	if err := c.CopyKeys(t.Context(), 0, keys); err != nil {
+		return err
+	}
+	return c.Flush(t.Context())
+}
+
 func TestCopyKeysOverwritesAndDeletes(t *testing.T) {
 	r := newRig(t)
 	r.from.Run("SET expiring new PXAT 99999999999999")
@@ -40,7 +47,7 @@ func TestCopyKeysOverwritesAndDeletes(t *testing.T) {
 	r.to.Run("MSET expiring old gone old")
 	r.to.Run("SET lasting old EX 1000")
 
-	testkit.NoError(t, r.copier().CopyKeys(t.Context(), 0, []string{"expiring", "gone", "lasting"}))
+	testkit.NoError(t, copyKeys(t, r.copier(), "expiring", "gone", "lasting"))
 	r.to.Expect("+"+r.from.Digest(), "DEBUG", "DIGEST")
 	r.to.Expect(":99999999999999", "PEXPIRETIME", "expiring")
 	r.to.Expect(":-1", "PEXPIRETIME", "lasting")
@@ -53,7 +60,7 @@ func TestCopyKeysCanKeepExistingKeys(t *testing.T) {
 	c := r.copier()
 	c.KeepsExisting = true
 
-	testkit.NoError(t, c.CopyKeys(t.Context(), 0, []string{"both", "target", "source"}))
+	testkit.NoError(t, copyKeys(t, c, "both", "target", "source"))
 	r.to.Expect("*3\r\n$3\r\nold\r\n$3\r\nold\r\n$3\r\nnew", "MGET", "both", "target", "source")
 }
 
@@ -62,7 +69,7 @@ func TestRefusalNamesTheKey(t *testing.T) {
 	r.from.Run("MSET allowed v forbidden v")
 	r.to.Run("ACL SETUSER default resetkeys ~allowed")
 
-	err := r.copier().CopyKeys(t.Context(), 0, []string{"allowed", "forbidden"})
+	err := copyKeys(t, r.copier(), "allowed", "forbidden")
 	if !remote.Refused(err, "NOPERM") || !strings.Contains(err.Error(), `cannot copy the key "forbidden"`) {
 		t.Errorf("got %v, want a refusal that names the second key", err)
 	}
@@ -121,5 +128,23 @@ func TestDumpVersion(t *testing.T) {
 		if got := DumpVersion(c.info); got != c.want {
 			t.Errorf("DumpVersion(%v) = %d, want %d", c.info, got, c.want)
 		}
+	}
+}
+
+// Each pipeline costs a round trip, and in a quorum group a sync of the disks.
+func TestSmallValuesShareAPipeline(t *testing.T) {
+	r := newRig(t)
+	r.from.Run("DEBUG POPULATE 3000")
+	pipelines := 0
+	r.Target.BeforeSend = func(commands []remote.Command) {
+		if commands[0][0] == "RESTORE" {
+			pipelines++
+		}
+	}
+
+	testkit.NoError(t, copyKeys(t, r.copier(), r.from.Run("KEYS *").Texts()...))
+	r.to.Expect("+"+r.from.Digest(), "DEBUG", "DIGEST")
+	if pipelines != 1 {
+		t.Errorf("the values took %d pipelines, want 1", pipelines)
 	}
 }

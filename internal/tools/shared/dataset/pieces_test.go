@@ -61,7 +61,7 @@ func copyLarge(t *testing.T, kind harness.Kind) {
 		t.Fatalf("the trial has found %v and %v", err, trial.Unsupported)
 	}
 	to.Expect(":1", "DBSIZE")
-	testkit.NoError(t, New(p, info).CopyKeys(t.Context(), 0, keys))
+	testkit.NoError(t, copyKeys(t, New(p, info), keys...))
 	expectSameValues(t, from, to)
 }
 
@@ -84,7 +84,7 @@ func TestLargeValueKeepsAnExistingKey(t *testing.T) {
 	r.to.Run("SET list old")
 	c := r.copier()
 	c.KeepsExisting = true
-	testkit.NoError(t, c.CopyKeys(t.Context(), 0, []string{"list", "set"}))
+	testkit.NoError(t, copyKeys(t, c, "list", "set"))
 	r.to.Expect(":-1", "PTTL", "list")
 	r.to.Expect(":1100", "SCARD", "set")
 	r.to.Expect(":2", "DBSIZE")
@@ -94,7 +94,7 @@ func TestLargeValueNeedsOnlyTheRightToRestore(t *testing.T) {
 	r := newRig(t)
 	fillLarge(r.from)
 	r.to.Run("ACL SETUSER default -rpush")
-	testkit.NoError(t, r.copier().CopyKeys(t.Context(), 0, []string{"list"}))
+	testkit.NoError(t, copyKeys(t, r.copier(), "list"))
 	r.to.Expect(":2200", "LLEN", "list")
 	r.to.Expect(":1", "DBSIZE")
 }
@@ -111,7 +111,7 @@ func TestLargeValueThatIsEvictedHalfwayIsNotKept(t *testing.T) {
 			r.to.Run("FLUSHALL")
 		}
 	}
-	err := r.copier().CopyKeys(t.Context(), 0, []string{"list"})
+	err := copyKeys(t, r.copier(), "list")
 	if err == nil || !strings.Contains(err.Error(), "evicted") {
 		t.Errorf("got %v, want an error about the eviction", err)
 	}

@@ -11,28 +11,8 @@ import (
 	"sigrun/internal/tools/shared/remote"
 )
 
-// Rules copies the compaction rules of time series, which DUMP leaves out. It is not safe for concurrent use.
-type Rules struct {
-	Pair
-	RuleRefusal error // why the target last refused a rule
-
-	series map[int][]string // database of the source → time series that have been overwritten on the target
-}
-
-// Note remembers the time series among values that are being restored. The target loses their rules.
-func (c *Rules) Note(db int, values []Value) {
-	if c.series == nil {
-		c.series = map[int][]string{}
-	}
-	for _, v := range values {
-		if v.Kind == SeriesType {
-			c.series[db] = append(c.series[db], v.Key)
-		}
-	}
-}
-
-// CopyRules copies the compaction rules that start or end at the series noted so far.
-func (c *Rules) CopyRules(ctx context.Context) error {
+// copyRules copies the compaction rules that start or end at the series restored so far. DUMP leaves those out.
+func (c *Copier) copyRules(ctx context.Context) error {
 	defer clear(c.series)
 	for db, keys := range c.series {
 		if err := c.Select(ctx, db); err != nil {
@@ -52,7 +32,7 @@ func (c *Rules) CopyRules(ctx context.Context) error {
 }
 
 // ruleOrigins returns the series whose rules start or end at one of the keys.
-func (c *Rules) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
+func (c *Copier) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
 	for batch := range slices.Chunk(keys, BatchSize) {
 		infos, err := c.Source.Pipeline(ctx, remote.ForKeys("TS.INFO", batch)...)
 		if err != nil {
@@ -73,7 +53,7 @@ func (c *Rules) ruleOrigins(ctx context.Context, keys []string) (origins []strin
 
 // copyRulesOf replaces the rules of a series on the target. A refusal may only mean that a client has changed the keys,
 // so the next pass decides.
-func (c *Rules) copyRulesOf(ctx context.Context, key string) error {
+func (c *Copier) copyRulesOf(ctx context.Context, key string) error {
 	source, err := c.Source.Pipeline(ctx, remote.Command{"TS.INFO", key})
 	if err != nil {
 		return err
