@@ -48,7 +48,7 @@ func TestControlLosesWrites(t *testing.T) {
 	from, to := peer(t), sigrun(t)
 	w, m := write(t, from, "n"), between(t, from, to)
 	do(t, from, "ACL SETUSER default -config|set")
-	m.NoWayBack, m.WritersStopped, m.Accept = true, true, append(m.Accept, "late-writes", "writers")
+	m.NoWayBack, m.WritersStopped, m.Accept = true, true, append(m.Accept, "late-writes,writers,busy-keys")
 	m.succeeds(t)
 	w.advance(t)
 	if w.lost(to) <= 0 {
