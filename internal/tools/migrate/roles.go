@@ -105,12 +105,12 @@ func (j *job) whoIsInCharge(ctx context.Context) string {
 	switch {
 	case states[0] == takesWrites && !j.tookOver:
 		verdict = "The source is"
+		if states[1] == takesWrites { // two sides that take writes would read like a split brain
+			states[1] = "has not taken over"
+		}
 	case states[0] == takesWrites && stopsWrites, states[1] != takesWrites:
 	case j.tookOver, j.swaps && j.source.primaries[0].info.Follows(j.target.primaries[0].info):
 		verdict = "The target is"
-	}
-	if states[1] == takesWrites && verdict == "The source is" {
-		states[1] = "has not taken over, so keep applications away from it"
 	}
 	return fmt.Sprintf("%s in charge: the source %s %s, and the target %s %s",
 		verdict, j.source.name(), states[0], j.target.name(), states[1])

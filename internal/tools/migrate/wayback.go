@@ -7,8 +7,6 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/shared/remote"
-	"sigrun/internal/tools/shared/verify"
 )
 
 // Sigrun can hold far more than Valkey or Redis with the same maxmemory, because it compresses values and moves them to
@@ -95,7 +93,9 @@ func (j *job) keepWayBack(ctx context.Context) string {
 	if j.target.primaries[0].info.InGroup() {
 		return text + "."
 	}
-	err = j.target.visit(ctx, j.target.endpoints(), verify.Gaps{}, func(conn *remote.Conn) error {
+	err = inParallel(j.target.endpoints(), func(endpoint client.Endpoint) error {
+		conn := j.target.To(endpoint)
+		defer conn.Close()
 		_, err := doWithRetry(ctx, conn, "CONFIG", "REWRITE")
 		return err
 	})

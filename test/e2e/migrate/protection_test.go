@@ -263,7 +263,7 @@ func TestAdviceLeadsToAGroupAndBack(t *testing.T) {
 	old, member := harness.StartSentinelGroup(t, kinds, kinds), group(t).Leader().Public
 	member.Run("CONFIG SET quorum-name %s", harness.MonitoredName)
 	sentinel, primary := old.Sentinels[0].Addr, old.Servers[0]
-	do(t, primary, "SET k v; CONFIG SET protected-mode yes")
+	do(t, primary, "SET k v; CONFIG SET protected-mode yes") // Valkey's default, which the harness turns off
 	const accept, lift = "--accept persistence,replicas", "CONFIG SET min-replicas-to-write 0"
 	contains(t, moveNow(t, 0, sentinel, member.Addr, "--source-sentinel", harness.MonitoredName),
 		"way back: yes, by a full copy", "all members as their Sentinels", lift, accept)

@@ -30,7 +30,8 @@ func TestEachDatabaseHasItsOwnCutOver(t *testing.T) {
 	do(t, from, "SELECT 1; SET order new; SELECT 2; SET page old")
 	run(0, "%s/1 %s/1 --writers-stopped --yes", from.Addr, to.Addr)
 	do(t, to, "SELECT 1; SET order paid")
-	contains(t, run(2, "%s/2 %s/2 --yes", from.Addr, to.Addr), "The source is in charge")
+	contains(t, run(2, "%s/2 %s/2 --yes", from.Addr, to.Addr),
+		"The source is in charge", "the target "+to.Addr+" has not taken over\n")
 	run(0, "%s/2 %s/2 --no-cut-over", from.Addr, to.Addr)
 
 	for _, source := range []string{from.Addr, "localhost:" + from.Port} {

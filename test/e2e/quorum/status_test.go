@@ -31,17 +31,17 @@ func TestGroupThatRefusesWritesIsNotHealthy(t *testing.T) {
 	g := startThree(t)
 	leader := g.Leader().Public
 	for _, c := range []struct {
-		replicas string
-		status   int
-		text     string
+		replicas    string
+		status      int
+		text, reply string
 	}{
-		{"2000000", 1, "PROBLEM: .*'sigrun migrate' has raised"},
-		{"3", 1, "PROBLEM: .*fewer replicas than"},
-		{"2", 0, "is healthy"},
+		{"2000000", 1, "PROBLEM: .*'sigrun migrate' has raised", "-NOREPLICAS"},
+		{"3", 1, "PROBLEM: .*fewer replicas than", "-NOREPLICAS"},
+		{"2", 0, "is healthy", "+OK"},
 	} {
 		leader.Run("CONFIG SET min-replicas-to-write %s", c.replicas)
 		awaitStatus(t, g.Followers()[0].Public.Addr, c.status, c.text)
-		leader.Expect([]string{"+OK", "-NOREPLICAS"}[c.status], "SET", "k", "v")
+		leader.Expect(c.reply, "SET", "k", "v")
 	}
 }
 

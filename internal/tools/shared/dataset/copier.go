@@ -90,7 +90,7 @@ func (c *Copier) sendQueued(ctx context.Context) error {
 	if err := c.Target.Select(ctx, c.Selection.TargetOf(c.queuedDB)); err != nil {
 		return err
 	}
-	if err := restore(ctx, c.Target, c.version, c.queued, c.KeepsExisting); err != nil {
+	if err := restoreAll(ctx, c.Target, c.version, c.queued, c.KeepsExisting); err != nil {
 		return err
 	}
 	clear(c.queued)

@@ -78,9 +78,9 @@ func Convert(payload string, version int) (string, error) {
 	return string(converted), err
 }
 
-// restore writes values to the selected database of a server that reads an RDB version, and deletes the keys of those
-// without a payload. With keepExisting, it leaves every key alone that the server has.
-func restore(ctx context.Context, target *remote.Conn, version int, values []Value, keepExisting bool) error {
+// restoreAll writes values to the selected database of a server that reads an RDB version, and deletes the keys of
+// those without a payload. With keepExisting, it leaves every key alone that the server has.
+func restoreAll(ctx context.Context, target *remote.Conn, version int, values []Value, keepExisting bool) error {
 	if err := target.LiftLimits(ctx); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func restore(ctx context.Context, target *remote.Conn, version int, values []Val
 		if err != nil {
 			return err
 		}
-		return restore(ctx, target, version, values[i+1:], keepExisting)
+		return restoreAll(ctx, target, version, values[i+1:], keepExisting)
 	}
 	return sendAll(ctx, target, values, commands)
 }
