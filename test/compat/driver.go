@@ -93,7 +93,7 @@ func (s *side) reset(n, proto int, fresh bool) error {
 	s.stale = fresh
 	for len(s.clients) > keep {
 		last := len(s.clients) - 1
-		s.clients[last].Close()
+		hangUp(s.clients[last])
 		s.clients, s.ids = s.clients[:last], s.ids[:last]
 	}
 	for i := range n {
@@ -113,6 +113,15 @@ func (s *side) reset(n, proto int, fresh bool) error {
 		}
 	}
 	return nil
+}
+
+// hangUp closes a connection, and waits until the server has closed it too. Until then, CLIENT LIST would show it.
+func hangUp(c *testkit.Client) {
+	defer c.Close()
+	conn := c.Conn().(*net.TCPConn)
+	if conn.CloseWrite() == nil && conn.SetReadDeadline(time.Now().Add(replyTimeout)) == nil {
+		_, _ = io.Copy(io.Discard, conn) // a reset ends the connection too
+	}
 }
 
 // alone waits until the server has noticed that the connections of the last script are
@@ -183,7 +192,7 @@ func (s *side) ask(args ...string) (testkit.Reply, error) {
 		}
 	}
 	if s.probe != nil {
-		s.probe.Close()
+		hangUp(s.probe)
 		s.probe = nil
 	}
 	conn, err := net.DialTimeout("tcp", s.server.Addr, replyTimeout)
@@ -193,7 +202,7 @@ func (s *side) ask(args ...string) (testkit.Reply, error) {
 	c := testkit.NewClient(s.t, conn)
 	c.Timeout = replyTimeout
 	if s.stale {
-		defer c.Close()
+		defer hangUp(c)
 	} else {
 		s.probe = c
 	}
