@@ -10,20 +10,24 @@ import (
 	"time"
 
 	"sigrun/bench/breadth"
+	"sigrun/bench/commands"
 	"sigrun/bench/rig"
 	"sigrun/test/harness"
 )
 
 var breadthCells = []Cell{
-	{"breadth-mean", "breadth", "× peer", low, Flat(0.68), Flat(0.5), breadthMean,
+	{"breadth-mean", "breadth", "× peer", low, Flat(0.65), Flat(0.5), meanOf(publishedSurvey),
 		"CPU on the workloads in -suites ÷ the better of Valkey and Redis 8.8; geometric mean"},
-	{"breadth-worst", "breadth", "× peer", low, Flat(1.1), Flat(1), breadthWorst, "the worst of those workloads"},
+	{"breadth-worst", "breadth", "× peer", low, Flat(1.1), Flat(1), worstOf(publishedSurvey),
+		"the worst of those workloads"},
+	{"commands-mean", "commands", "× peer", low, Flat(0.7), Flat(0.5), meanOf(commandSurvey),
+		"CPU on every command, in three sizes ÷ the best of Valkey, Redis 8.8 and Redis Stack; geometric mean"},
+	{"commands-worst", "commands", "× peer", low, Flat(1.15), Flat(1), worstOf(commandSurvey),
+		"the worst of those workloads"},
 }
 
-const (
-	surveyRounds = 3  // at most, because there are hundreds of workloads
-	repeatRounds = 12 // for a workload that Sigrun seems to lose
-)
+// valkeyAsShipped is below .cache. Unlike the peer of the tests, it is built with jemalloc.
+const valkeyAsShipped = "valkey-tools/bin/valkey-server"
 
 // survey is the outcome of all workloads.
 type survey struct {
@@ -50,49 +54,75 @@ func profileBreadth(r *rig.Rig, s *server) {
 	}
 }
 
-var surveyOnce = rig.Once(func(r *rig.Rig) survey {
-	workloads, leftOut := readWorkloads(r)
-	redis, installed := r.InstalledPeer(rig.Redis)
+// shippedPeer returns the server at a path below .cache, with no allocator but its own.
+func shippedPeer(r *rig.Rig, path string) harness.Kind {
+	kind, installed := r.InstalledPeer(path)
 	if !installed {
-		rig.NotRun("`make peers` has not installed Redis 8.8")
+		rig.NotRun("`make peers` has not installed " + path)
 	}
-	kinds := []harness.Kind{r.Kind(ours), r.Kind(peer), rig.Pinned(redis, r.Cores.Server)}
-	s := takeSurvey(workloads, min(r.Rounds, surveyRounds), func(w breadth.Workload, rounds int) rig.Workload {
-		var micros []float64
-		if err := harness.Try(func() { micros = w.Measure(r, kinds, rounds) }); err != nil {
-			rig.Failf("%s: %w", w.Name, err)
-		}
-		return rig.Workload{Name: w.Name, Rounds: rounds, Ours: micros[0], Valkey: micros[1], Redis: micros[2]}
-	})
-	if len(s.measured) == 0 {
-		rig.NotRun(r.Suites + " has no workload that matches -only and can be measured")
+	kind.Env = nil
+	return rig.Pinned(kind, r.Cores.Server)
+}
+
+var publishedSurvey = rig.Once(func(r *rig.Rig) survey {
+	workloads, leftOut := readWorkloads(r)
+	kinds := []harness.Kind{r.Kind(ours), shippedPeer(r, valkeyAsShipped), shippedPeer(r, rig.Redis)}
+	var figures []rig.Workload
+	for _, w := range workloads {
+		figures = append(figures, breadth.Figures(w.Name, r.Rounds, func() []float64 {
+			return w.Measure(r, kinds, r.Rounds)
+		}))
 	}
+	s := sumUp(figures)
 	s.leftOut += leftOut
 	return s
 })
 
-// takeSurvey measures each workload. Single runs are noisy, so a loss is measured again, and the second figure counts.
-func takeSurvey(workloads []breadth.Workload, rounds int, measure func(breadth.Workload, int) rig.Workload) (s survey) {
-	for _, w := range workloads {
-		got := measure(w, rounds)
-		if got.Ratio() > 1 {
-			got = measure(w, repeatRounds)
+var commandSurvey = rig.Once(func(r *rig.Rig) survey {
+	kinds := commands.Servers{
+		Ours:   r.Kind(ours),
+		Valkey: shippedPeer(r, valkeyAsShipped),
+		Redis:  shippedPeer(r, rig.Redis),
+		Stack:  shippedPeer(r, rig.PeerWithModules),
+	}
+	kinds.Stack.Env = []string{"SIGRUN_PEER=" + rig.BinaryOf(kinds.Valkey)}
+	var figures []rig.Workload
+	for _, d := range commands.DataSets(rig.Checked(regexp.Compile(r.Only))) {
+		if r.Meaningful() || d.IsSmallest() {
+			figures = append(figures, d.Measure(r, kinds, r.Rounds)...)
 		}
+	}
+	return sumUp(figures)
+})
+
+// sumUp ends the cell if no workload has a ratio.
+func sumUp(figures []rig.Workload) (s survey) {
+	for _, w := range figures {
 		switch {
-		case got.BetterPeer() == rig.None:
+		case w.BetterPeer() == rig.None:
 			s.leftOut++
-		case got.Ours == rig.None:
+		case w.Ours == rig.None:
 			s.refused = append(s.refused, w.Name)
 		default:
-			s.measured = append(s.measured, got)
+			s.measured = append(s.measured, w)
 		}
+	}
+	if len(s.measured) == 0 {
+		rig.NotRun("no workload matches -only and can be measured")
 	}
 	slices.SortStableFunc(s.measured, func(a, b rig.Workload) int { return cmp.Compare(a.Ratio(), b.Ratio()) })
 	return s
 }
 
-func breadthMean(r *rig.Rig) rig.Outcome {
-	s := surveyOnce(r)
+func meanOf(take func(*rig.Rig) survey) rig.Runner {
+	return func(r *rig.Rig) rig.Outcome { return take(r).mean() }
+}
+
+func worstOf(take func(*rig.Rig) survey) rig.Runner {
+	return func(r *rig.Rig) rig.Outcome { return take(r).worst() }
+}
+
+func (s survey) mean() rig.Outcome {
 	var ratios []float64
 	for _, w := range s.measured {
 		ratios = append(ratios, w.Ratio())
@@ -104,8 +134,7 @@ func breadthMean(r *rig.Rig) rig.Outcome {
 	return rig.Outcome{Peer: rig.None, Ours: geometricMean(ratios), Note: note, Workloads: s.measured}
 }
 
-func breadthWorst(r *rig.Rig) rig.Outcome {
-	s := surveyOnce(r)
+func (s survey) worst() rig.Outcome {
 	above := func(ratio float64) (count int) {
 		for _, w := range s.measured {
 			if w.Ratio() > ratio {
