@@ -117,15 +117,25 @@ func (k *housekeeper) rests() bool {
 	s := k.s
 	calls := s.engine.Stats.RecentCalls()
 	hasGarbage := k.needsCleanup || s.ks.PendingFrees() > 0
-	hasExpiries := k.sweeper.Volatile() || s.engine.Local.Expiring() > 0
 	unusual := s.engine.State.Load()&^(state.MemoryLimit|state.Replica) != 0 || s.host.Knobs.NoCron.Load()
-	busy := calls != k.calls || hasGarbage || hasExpiries || unusual || !s.persist.Quiet()
+	busy := calls != k.calls || hasGarbage || k.expectsExpiries() || unusual || !s.persist.Quiet()
 	k.calls = calls
 	k.idle++
 	if busy {
 		k.idle = 0
 	}
 	return k.idle > restAfter
+}
+
+// expectsExpiries reports whether this server may have to delete an expired key before a rest would end.
+func (k *housekeeper) expectsExpiries() bool {
+	s := k.s
+	if s.engine.State.Any(state.Replica) {
+		return s.engine.Local.Expiring() > 0
+	}
+	next, expires := s.ks.NextExpiry()
+	mayJump := s.opt.Clock != clock.Real // a test's clock
+	return expires && (mayJump || next.MillisSince(s.ks.Time.Read().Milli()) < 2*restPeriod.Milliseconds())
 }
 
 // cleanupTurns limits the calls of Keyspace.CollectRemoteFrees in one housekeeper round.

@@ -16,12 +16,7 @@ func (v *evictor) updateForecast() {
 		ks.Forecast.Follow(forecast.Cache{})
 		return
 	}
-	var keys, volatile int64
-	databases, _ := v.s.host.KeyCounts.Totals()
-	for _, db := range databases {
-		keys += int64(db.Keys)
-		volatile += int64(db.Volatile)
-	}
+	keys, volatile := v.s.host.KeyCounts.Sum()
 	stored := ks.UsedFor(offheap.Records) + ks.UsedFor(offheap.Values)
 	c.Keys, c.Used, c.Sizes = keys, ks.Used(), stored+ks.Compression.Codec.Stats.Saved()
 	if c.Policy.Volatile() && volatile < keys {

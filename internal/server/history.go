@@ -81,10 +81,8 @@ func (m *sampler) readGauges(v *[history.Metrics]float64) {
 	v[history.MemoryResident] = float64(memory.Resident)
 	start := m.s.feed.Start() // read Start before End, because both advance
 	v[history.MemoryFeed] = float64(m.s.feed.End() - start)
-	databases, _ := m.s.host.KeyCounts.Totals()
-	for _, db := range databases {
-		v[history.Keys] += float64(db.Keys)
-	}
+	keys, _ := m.s.host.KeyCounts.Sum()
+	v[history.Keys] = float64(keys)
 }
 
 // noteSaves adds an event if a save or a rewrite has begun since the last sample.

@@ -10,12 +10,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestRest checks that the housekeeper slows down on an idle server until a command arrives, but not while any key has
-// an expiry.
+// TestRest checks that the housekeeper slows down on an idle server until a command arrives, but not while a key is
+// about to expire.
 func TestRest(t *testing.T) {
 	t.Parallel()
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
+	c.MustDo("SET", "lasting", "v", "EX", "10000")
+	testkit.Eventually(t, "the housekeeper to see a command", func() bool { return s.engine.Stats.RecentCalls() > 0 })
 	testkit.Eventually(t, "rest", s.housekeeper.resting.Load)
 	c.MustDo("SET", "k", "v", "PX", "300")
 	testkit.Eventually(t, "an end of the rest", func() bool { return !s.housekeeper.resting.Load() })

@@ -50,43 +50,34 @@ func (part *partition) each(tb *table, want func(int) bool, visit func(value.Obj
 // key that exists for a whole round is visited at least once in that round.
 type Cursor struct {
 	position
-	dbs []int // the databases that the round has yet to finish; nil between rounds
+	db int
 }
-
-// emptyTables is the most empty tables that one call of Next skips.
-const emptyTables = 64
 
 // Next visits the keys of at most the given number of buckets of one partition, and reports
 // whether the round is complete. visit must not change anything; keys that have expired
 // and are not deleted yet are visited too. The owner of t holds its worker lock and has no
 // partition locked.
 func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
-	ks := t.ks
-	if c.dbs == nil {
-		c.dbs = ks.InUse()
+	if t.Locks.LockPartitionUnlessStalled(c.partition).Exists() {
+		return false // the next call retries this partition
 	}
-	for range emptyTables {
-		if len(c.dbs) == 0 {
-			c.dbs = nil
-			return true
+	defer t.Unlock()
+	part := t.ks.partitions[c.partition]
+	for db, tb := range part.visibleFrom(c.db) {
+		if db != c.db {
+			c.db, c.pos = db, 0
 		}
-		if t.Locks.LockPartitionUnlessStalled(c.partition).Exists() {
-			return false // the next call retries this partition
+		if tb.d.Len() == 0 {
+			continue
 		}
-		part := ks.partitions[c.partition]
-		db := c.dbs[0]
-		tb := part.tableOf(db)
-		hasKeys := tb.d.Len() > 0
 		c.scan(part, tb, nil, buckets, func(o value.Object) { visit(db, o) })
-		t.Unlock()
-		if c.partition == len(ks.partitions) {
-			c.dbs, c.partition = c.dbs[1:], 0
+		if c.pos == 0 {
+			c.partition, c.db = part.index, db+1
 		}
-		if hasKeys {
-			return false
-		}
+		return false
 	}
-	return false
+	c.partition, c.db, c.pos = (part.index+1)%len(t.ks.partitions), 0, 0
+	return c.partition == 0
 }
 
 // DatabaseCursor passes once over the keys of one database while they change, with the guarantees of Cursor. It skips

@@ -82,7 +82,7 @@ const maxTries = 100
 // hasResidentVolatileKeys reports whether more keys have an expiry than are cold, so that one of them is in memory.
 func (e *Evictor) hasResidentVolatileKeys(t *Txn) bool {
 	keys := 0
-	for _, db := range t.ks.populated[volatileKeys].dbs.Load() {
+	for _, db := range t.ks.populated[volatileKeys].dbs() {
 		for i := range db.partitionsFrom(0) {
 			if part := t.ks.partitions[i]; e.lock(t, part) {
 				keys += part.tableOf(db.number).d.Expires()
@@ -189,7 +189,7 @@ func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 	if p.Random() {
 		e.pool.Clear()
 	}
-	dbs := t.ks.populated[scopeOf(p)].dbs.Load()
+	dbs := t.ks.populated[scopeOf(p)].dbs()
 	hash, fewest := e.nextHash, 0
 	e.nextHash = e.random.Uint64()
 	for i := range dbs {

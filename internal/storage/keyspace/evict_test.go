@@ -17,7 +17,7 @@ func TestPartitionsFrom(t *testing.T) {
 	}
 	for first := range MaxPartitions {
 		split, _ := slices.BinarySearch(partitions, first)
-		got := slices.Collect(set.dbs.Load()[0].partitionsFrom(first))
+		got := slices.Collect(set.dbs()[0].partitionsFrom(first))
 		if !slices.Equal(got, slices.Concat(partitions[split:], partitions[:split])) {
 			t.Fatalf("partitionsFrom(%d) = %v, want %v and then %v", first, got, partitions[split:], partitions[:split])
 		}

@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"math"
-	"slices"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
@@ -16,7 +15,8 @@ import (
 //   - Every lookup compares the expiry with the Txn's time (Txn.find). That time is frozen, so no key expires in the
 //     middle of a command.
 //   - The Sweeper finds the keys that nobody asks for. Sampling would leave a share of them in memory. Instead each
-//     segment of a table knows its earliest expiry, so a round can cover all keys and skip what is not due.
+//     table and each of its segments know their earliest expiry, so a round can cover all keys and skip what is
+//     not due.
 //
 // Either way the Observer hears of the deletion, and puts it into the feed. A replica must wait for that deletion,
 // because its clock differs and a command that extends the key's life may be on its way. With KeepExpired it hides
@@ -47,6 +47,8 @@ func (e Expiry) Set(k Key, ms clock.UnixMilli) bool {
 	case ms >= 0:
 		rec.SetExpiry(ms)
 		l.tb.d.SetExpiry(l.d, l.part.heap, &l.pos, true, ms)
+		l.part.census.note(l.tb)
+		l.noteDue(ms)
 	}
 	return true
 }
@@ -60,16 +62,24 @@ func (e Expiry) Hides(o value.Object) bool {
 // Due returns the earliest expiry time of k and of the parts of its value, such as hash fields. ok is false if nothing
 // expires. t has locked the partition of k.
 func (e Expiry) Due(k Key) (ms clock.UnixMilli, ok bool) {
-	t := e.t
-	ms = math.MaxInt64
-	o, found := t.LookupRaw(k)
-	if found && o.Rec.HasExpiry() {
+	o, found := e.t.LookupRaw(k)
+	if !found {
+		return notDue, false
+	}
+	ms = dueOf(o)
+	return ms, ms != notDue
+}
+
+// dueOf returns the earliest expiry time of o and of its parts, or notDue.
+func dueOf(o value.Object) clock.UnixMilli {
+	ms := notDue
+	if o.Rec.HasExpiry() {
 		ms = o.Rec.Expiry()
 	}
-	if found && o.Rec.Kind() == dict.KindTimed {
+	if o.Rec.Kind() == dict.KindTimed {
 		ms = min(ms, o.Class().Due(o))
 	}
-	return ms, ms != math.MaxInt64
+	return ms
 }
 
 // Past reports whether setting this expiry should delete the key at once: the time has come, and
@@ -89,21 +99,16 @@ func (e Expiry) Horizon() clock.UnixMilli {
 	return t.now
 }
 
-// Sweeper deletes expired keys and expired parts of values, in rounds over all tables. It skips a partition that a slow
-// command holds. The zero value is ready.
+// Sweeper deletes expired keys and expired parts of values, in rounds over the tables that are due. It skips a
+// partition that a slow command holds. The zero value is ready.
 type Sweeper struct {
-	db, partition int
-	pos           uint64
-	refs          []offheap.Ref
-	key           []byte
-	parts         parts
-	volatile      bool
-	dbs           []int // the databases that had keys with an expiry when Sweep was called
+	begun int    // how many partitions this round has come to
+	dbs   []int  // the databases that are left to sweep in the last of them; the last one is next
+	pos   uint64 // in the table of that database
+	refs  []offheap.Ref
+	key   []byte
+	parts parts
 }
-
-// Volatile reports whether the last Sweep met any key, or part of a value, with an expiry. If not,
-// there is nothing to sweep until a command has run.
-func (s *Sweeper) Volatile() bool { return s.volatile }
 
 // Sweep deletes expired keys while more returns true, and reports whether it completed a round. It
 // locks one partition at a time, and calls more after every segment: a few hundred keys at most, or
@@ -115,28 +120,26 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	here, mode := t.db, t.mode
 	t.mode |= NoTouch // expiring a field does not count as an access to its key
 	defer func() { t.db, t.mode = here, mode }()
-	s.volatile = false
-	s.dbs = t.ks.populated[expiringKeys].sorted(s.dbs)
-	if _, found := slices.BinarySearch(s.dbs, s.db); !found && len(s.dbs) > 0 {
-		s.nextDatabase()
-	}
-	for n := len(s.dbs) * len(t.ks.partitions); n > 0; {
-		next := min(t.ks.populated[expiringKeys].next(s.db, s.partition), len(t.ks.partitions))
-		if skipped := next - s.partition; skipped > 0 {
-			n -= skipped
-			s.advance(t.ks, skipped)
-			continue
-		}
-		t.db = s.db
-		if s.segment(t) {
-			n--
-			s.advance(t.ks, 1)
-		}
+	for s.findDue(t) {
+		s.segment(t)
 		if !more() {
-			return n == 0
+			return false
 		}
 	}
+	s.begun = 0
 	return true
+}
+
+// findDue makes sure that there is a database in s.dbs, and returns false if the round has none left.
+func (s *Sweeper) findDue(t *Txn) bool {
+	for ; len(s.dbs) == 0 && s.begun < len(t.ks.partitions); s.begun++ {
+		part := t.ks.partitions[s.begun]
+		if part.agenda.next.Load() < t.now && !t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
+			s.dbs = part.agenda.tables.appendDue(s.dbs, 0, t.now)
+			t.Unlock()
+		}
+	}
+	return len(s.dbs) > 0
 }
 
 // Expire deletes k if it has expired, or else some expired parts of its value. It does so in
@@ -150,37 +153,22 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 	}
 }
 
-// advance moves on by n partitions, at most to the end of the database.
-func (s *Sweeper) advance(ks *Keyspace, n int) {
-	s.partition, s.pos = s.partition+n, 0
-	if s.partition == len(ks.partitions) {
-		s.nextDatabase()
-	}
-}
-
-func (s *Sweeper) nextDatabase() {
-	i, _ := slices.BinarySearch(s.dbs, s.db+1)
-	s.db, s.partition, s.pos = s.dbs[i%len(s.dbs)], 0, 0
-}
-
-// segment deletes what expired in the next segment, or some of it, and reports
-// whether that was the last one of its table.
-func (s *Sweeper) segment(t *Txn) (last bool) {
-	part := t.ks.partitions[s.partition]
+// segment deletes what expired in the next segment, or some of it.
+func (s *Sweeper) segment(t *Txn) {
+	part := t.ks.partitions[s.begun-1]
 	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
-		s.volatile = true // the partition may have keys with an expiry, so ask for another round
-		return true
+		s.dbs, s.pos = nil, 0
+		return
 	}
 	defer t.Unlock()
-	t.forgetIfEmpty(part, expiringKeys)
-	d := &part.tableOf(s.db).d
-	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
+	t.db = s.dbs[len(s.dbs)-1]
+	tb := part.tableOf(t.db)
 	due := func(rec dict.Rec) clock.UnixMilli {
 		o := value.Object{Heap: part.heap, Rec: rec}
 		return o.Class().Due(o)
 	}
 	var next uint64
-	s.refs, next = d.Expired(part.heap, s.pos, t.now-1, due, s.refs[:0])
+	s.refs, next = tb.d.Expired(part.heap, s.pos, t.now-1, due, s.refs[:0])
 	left := sweepParts
 	for _, r := range s.refs {
 		s.key = append(s.key[:0], dict.At(part.heap, r).Key()...) // copy the key: the Observer runs after the free
@@ -193,11 +181,14 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 		}
 		left -= s.parts.expire(t, k, left)
 		if left <= 0 {
-			return false // the next call does the rest of the segment
+			return // the next call does the rest of the segment
 		}
 	}
 	s.pos = next
-	return next == 0
+	if next == 0 {
+		s.dbs = trimmed(s.dbs[:len(s.dbs)-1])
+		part.agenda.set(tb, t.ks.earliest(part, tb))
+	}
 }
 
 // sweepParts is about how many expired parts of values, such as hash fields, are deleted per hold of a partition's

@@ -21,5 +21,12 @@ func (g *Generation) Watch(t *Txn) {
 // Watch.
 func (g *Generation) Ended() bool { return g.current != nil && g.current.Load() != g.number }
 
+// endGenerations ends the generation of each database.
+func (ks *Keyspace) endGenerations() {
+	for i := range ks.dbGenerations {
+		ks.dbGenerations[i].Add(1)
+	}
+}
+
 // generationOf returns the counter of a database's generations.
 func (ks *Keyspace) generationOf(db int) *atomic.Uint64 { return &ks.dbGenerations[db%preallocatedDBs] }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/watch"
@@ -27,33 +26,43 @@ func (g Global) Flush(db int, async bool) (removed int) {
 		f.Flushed(g, db)
 	}
 	g.t.dropEmptied()
-	ks, dbs := g.t.ks, []int{db}
+	ks := g.t.ks
 	if db < 0 {
-		dbs = ks.InUse()
 		ks.Forecast.FlushAll()
 	} else {
 		ks.Forecast.Flush(db)
 	}
-	for _, db := range slices.Backward(dbs) { // the lists of far databases shrink cheaply from their ends
-		g.changedAll(db, db)
-		for _, part := range ks.partitions {
-			tb := part.tableOf(db)
-			if tb.d.Len() == 0 {
-				continue
-			}
-			removed += tb.d.Len()
-			ks.place(part, db, part.none) // a snapshot or a ReadView may still use the old table
-			if async {
-				ks.trash.add(discarded{part: part, tb: tb})
-				continue
-			}
-			ks.drain(part, tb, 0, math.MaxInt)
-			part.heap.Trim()
+	g.changedAll(db, db)
+	for _, part := range ks.partitions {
+		tables := []*table{part.tableOf(max(db, 0))}
+		if db < 0 {
+			tables = part.allVisible()
 		}
+		removed += ks.flush(part, tables, async)
 	}
 	g.t.result.Changes += removed
 	if g.t.tracker != nil {
 		g.t.tracker.Flushed(g.t)
+	}
+	return removed
+}
+
+// flush empties visible tables of part, and returns how many keys they had.
+func (ks *Keyspace) flush(part *partition, tables []*table, async bool) (removed int) {
+	for _, tb := range tables {
+		if tb.d.Len() == 0 {
+			continue
+		}
+		removed += tb.d.Len()
+		ks.place(part, tb.db, part.none) // a snapshot or a ReadView may still use the old table
+		if async {
+			ks.trash.add(discarded{part: part, tb: tb})
+		} else {
+			ks.drain(part, tb, 0, math.MaxInt)
+		}
+	}
+	if removed > 0 && !async {
+		part.heap.Trim()
 	}
 	return removed
 }
@@ -79,23 +88,24 @@ func (g Global) Swap(a, b int) {
 	g.t.result.Changes++
 }
 
-// changedAll notes that databases a and b are about to be swapped, or emptied if a equals b.
-// Their watched keys may have changed, and their awaited keys become ready.
+// changedAll notes that databases a and b are about to be swapped, or emptied if a equals b. A negative number stands
+// for all databases. Their watched keys may have changed, and their awaited keys become ready.
 func (g Global) changedAll(a, b int) {
-	g.t.ks.generationOf(a).Add(1)
-	g.t.ks.generationOf(b).Add(1)
-	affected := func(db int) bool { return db == a || db == b }
+	if a < 0 {
+		g.t.ks.endGenerations()
+	} else {
+		g.t.ks.generationOf(a).Add(1)
+		g.t.ks.generationOf(b).Add(1)
+	}
+	affected := func(db int) bool { return a < 0 || db == a || db == b }
 	g.t.waits.Replaced(affected)
 	for _, part := range g.t.ks.partitions {
 		part.watched.Replaced(affected, func(db int, k Key) (before, after watch.State) {
-			inA, inB := part.state(part.tableOf(a), k, g.t.now), part.state(part.tableOf(b), k, g.t.now)
-			switch {
-			case a == b:
-				return inA, watch.Absent
-			case db == a:
-				return inA, inB
+			before = part.state(part.tableOf(db), k, g.t.now)
+			if a == b {
+				return before, watch.Absent
 			}
-			return inB, inA
+			return before, part.state(part.tableOf(a+b-db), k, g.t.now)
 		})
 	}
 }
@@ -109,7 +119,7 @@ func (g Global) Check() error {
 		for db, tb := range part.visibleFrom(0) {
 			err := tb.d.Check(part.heap)
 			if err == nil {
-				err = cmp.Or(part.checkCounts(tb), g.t.ks.checkPopulated(part, db))
+				err = cmp.Or(part.checkCounts(tb), part.checkAgenda(tb), g.t.ks.checkPopulated(part, db))
 			}
 			if err == nil && tb.adaptive != nil {
 				err = tb.adaptive.check()

@@ -5,26 +5,53 @@ import (
 	"slices"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
-// KeyCounts counts the keys of all databases without waiting for a slow command. It remembers the
-// counts of each partition, and uses them while that partition is held. It is safe for concurrent use. The
-// zero value is ready.
+// KeyCounts counts the keys of all databases without waiting for a slow command. It remembers the counts, and an update
+// visits only the tables that have changed. The keyspace notes those once, so it can have only one KeyCounts. It is
+// safe for concurrent use. The zero value is ready.
 type KeyCounts struct {
 	mu         sync.Mutex
 	partitions []partitionCounts
-	next       int   // the partition whose times to live are sampled next
-	dbs        []int // the databases that may have keys, in ascending order
+	dbs        dbMap[DBCounts] // the sums of table.reported, unless they are zero
+	sum        DBCounts        // over dbs
+	now        clock.UnixMilli // of the last update
 }
 
 // partitionCounts is what a partition had when it was last counted.
 type partitionCounts struct {
-	dbs     []DBCounts // the databases that have keys, in ascending order
-	spare   []DBCounts // buffer to reuse for the next count
-	watched int
+	watched       int
+	hiddenVersion uint64
+}
+
+// census is what KeyCounts has yet to learn of a partition, whose lock guards it.
+type census struct {
+	changed []*table    // visible tables that may differ from table.reported
+	gone    []*DBCounts // what tables had reported before they left their database
+}
+
+// note notes that the counts or the expiries of tb change before its partition is unlocked.
+func (c *census) note(tb *table) {
+	if tb.changedIndex < 0 && tb.visible {
+		tb.changedIndex = len(c.changed)
+		c.changed = append(c.changed, tb)
+	}
+}
+
+// drop notes that tb has left its database.
+func (c *census) drop(tb *table) {
+	if i, last := tb.changedIndex, len(c.changed)-1; i >= 0 {
+		c.changed[i] = c.changed[last]
+		c.changed[i].changedIndex = i
+		c.changed, tb.changedIndex = slices.Delete(c.changed, last, last+1), -1
+	}
+	if tb.reported != nil {
+		c.gone, tb.reported = append(c.gone, tb.reported), nil
+	}
 }
 
 // DBCounts describes the keys of one database, without those of hidden hash slots.
@@ -36,49 +63,49 @@ type DBCounts struct {
 	// Arrays and PathHashes count the keys of these types, including those of hidden hash slots.
 	Arrays, PathHashes int64
 
-	ttlSum, ttlSamples int64
+	// timeSum adds up the expiry times of a sample of keys. In a result of Totals they count from the last update.
+	timeSum, samples int64
 }
 
 // AverageTTL estimates the mean time to live of the volatile keys, in milliseconds.
-func (d DBCounts) AverageTTL() int64 { return d.ttlSum / max(d.ttlSamples, 1) }
+func (d DBCounts) AverageTTL() int64 { return max(d.timeSum/max(d.samples, 1), 0) }
 
-func (d *DBCounts) add(o DBCounts) {
-	d.Keys += o.Keys
-	d.Volatile += o.Volatile
-	d.Timed += o.Timed
-	d.Arrays += o.Arrays
-	d.PathHashes += o.PathHashes
-	d.ttlSum += o.ttlSum
-	d.ttlSamples += o.ttlSamples
+// add adds o to d if sign is 1, and subtracts it if sign is -1.
+func (d *DBCounts) add(o *DBCounts, sign int) {
+	d.Keys += sign * o.Keys
+	d.Volatile += sign * o.Volatile
+	d.Timed += sign * o.Timed
+	d.Arrays += int64(sign) * o.Arrays
+	d.PathHashes += int64(sign) * o.PathHashes
+	d.timeSum += int64(sign) * o.timeSum
+	d.samples += int64(sign) * o.samples
 }
 
 // Totals returns the databases that have keys, in ascending order, and the number of watched keys.
 func (c *KeyCounts) Totals() (dbs []DBCounts, watched int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	lists := make([][]DBCounts, len(c.partitions))
-	for i, s := range c.partitions {
+	for _, s := range c.partitions {
 		watched += s.watched
-		lists[i] = s.dbs
 	}
-	all := slices.Concat(lists...)
-	slices.SortFunc(all, func(a, b DBCounts) int { return a.DB - b.DB })
-	dbs = all[:0]
-	for _, d := range all {
-		if last := len(dbs) - 1; last >= 0 && dbs[last].DB == d.DB {
-			dbs[last].add(d)
-		} else {
-			dbs = append(dbs, d)
+	for _, d := range c.dbs.from(0) {
+		if d.Keys > 0 {
+			dbs = append(dbs, *d)
+			dbs[len(dbs)-1].timeSum -= d.samples * int64(c.now)
 		}
 	}
-	return slices.DeleteFunc(dbs, func(d DBCounts) bool { return d.Keys == 0 }), watched
+	return dbs, watched
+}
+
+// Sum returns the number of keys in all databases, and of those with an expiry. Unlike Totals, it takes constant time.
+func (c *KeyCounts) Sum() (keys, volatile int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(c.sum.Keys), int64(c.sum.Volatile)
 }
 
 // Update counts the partitions one at a time, and reports whether it has skipped any because they are stalled. t has
 // locked all partitions or none.
-//
-// Sampling the times to live costs far more than counting. So each call does that in only one of the partitions that
-// have volatile keys, and they take turns.
 func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	if t.ks.AreLoopsResumed() && !t.Locks.All() {
 		return true // a slow global transaction is in the middle of its changes
@@ -88,57 +115,72 @@ func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	if c.partitions == nil {
 		c.partitions = make([]partitionCounts, len(t.ks.partitions))
 	}
-	c.dbs = t.ks.populated[allKeys].sorted(c.dbs)
-	near, _ := slices.BinarySearch(c.dbs, preallocatedDBs)
-	first, sample := c.next, true
-	for n := range c.partitions {
-		i := (first + n) & (len(c.partitions) - 1) // the number of partitions is a power of two
-		part, counts := t.ks.partitions[i], &c.partitions[i]
+	c.now = t.now
+	for _, part := range t.ks.partitions {
 		if t.Locks.All() {
-			part.count(t, c.dbs[:near], counts, sample)
+			c.recount(t, part)
 		} else if stall := part.mu.LockUnlessStalled(); !stall.Exists() {
-			part.count(t, c.dbs[:near], counts, sample)
+			c.recount(t, part)
 			part.mu.Unlock()
 		} else {
 			skipped = true
-		}
-		if sample && slices.ContainsFunc(counts.dbs, func(d DBCounts) bool { return d.Volatile > 0 }) {
-			c.next, sample = i+1, false
 		}
 	}
 	return skipped
 }
 
-// count recounts the keys of the partition into s. Unless sample is set, it keeps the previous TTL samples. near
-// are the preallocated databases that may have keys.
-func (part *partition) count(t *Txn, near []int, s *partitionCounts, sample bool) {
-	last, dbs := s.dbs, s.spare[:0]
-	add := func(db int, tb *table) {
-		if tb.d.Len() == 0 {
-			return
+// recount takes in the census of a locked partition.
+func (c *KeyCounts) recount(t *Txn, part *partition) {
+	last, census := &c.partitions[part.index], &part.census
+	if last.hiddenVersion != t.ks.hiddenVersion {
+		for _, tb := range part.visibleFrom(0) {
+			census.note(tb)
 		}
-		d := DBCounts{DB: db, Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
-		part.subtractHidden(t.ks, tb, &d)
-		d.Arrays, d.PathHashes = tb.counts.arrays, tb.counts.pathHashes
-		for len(last) > 0 && last[0].DB < db {
-			last = last[1:]
+	}
+	*last = partitionCounts{part.watched.Len(), t.ks.hiddenVersion}
+	if len(census.changed)+len(census.gone) == 0 {
+		return // writing would take the cache line from the loops
+	}
+	for _, d := range census.gone {
+		c.add(d, -1)
+	}
+	for _, tb := range census.changed {
+		d := part.count(t, tb)
+		c.add(&d, 1)
+		if tb.reported == nil {
+			tb.reported = new(DBCounts)
+		} else {
+			c.add(tb.reported, -1)
 		}
-		switch {
-		case d.Volatile == 0:
-		case sample:
-			part.sampleTTLs(t, tb, &d)
-		case len(last) > 0 && last[0].DB == db:
-			d.ttlSum, d.ttlSamples = last[0].ttlSum, last[0].ttlSamples
-		}
-		dbs = append(dbs, d)
+		*tb.reported, tb.changedIndex = d, -1
 	}
-	for _, db := range near {
-		add(db, part.tables[db])
+	clear(census.changed)
+	census.changed, census.gone = trimmed(census.changed)[:0], nil
+}
+
+// add is DBCounts.add for the sums of d's database, and of all.
+func (c *KeyCounts) add(d *DBCounts, sign int) {
+	sum := c.dbs.get(d.DB)
+	if sum == nil {
+		sum = &DBCounts{DB: d.DB}
+		c.dbs.set(d.DB, sum)
 	}
-	for _, f := range part.far {
-		add(f.db, f.tb)
+	sum.add(d, sign)
+	c.sum.add(d, sign)
+	if *sum == (DBCounts{DB: d.DB}) {
+		c.dbs.delete(d.DB)
 	}
-	s.dbs, s.spare, s.watched = dbs, s.dbs, part.watched.Len()
+}
+
+// count counts the keys of tb, a visible table of the locked partition.
+func (part *partition) count(t *Txn, tb *table) DBCounts {
+	d := DBCounts{DB: tb.db, Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
+	part.subtractHidden(t.ks, tb, &d)
+	d.Arrays, d.PathHashes = tb.counts.arrays, tb.counts.pathHashes
+	if d.Volatile > 0 {
+		part.sampleExpiries(t, tb, &d)
+	}
+	return d
 }
 
 func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *DBCounts) {
@@ -148,26 +190,27 @@ func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *DBCounts) {
 	for slot := range ks.hidden.All() {
 		if ks.partitionOf(uint64(slot)) == part {
 			hidden := tb.d.For(uint64(slot))
-			d.add(DBCounts{Keys: -hidden.Len(), Volatile: -hidden.Expires(), Timed: -hidden.Timed()})
+			d.add(&DBCounts{Keys: hidden.Len(), Volatile: hidden.Expires(), Timed: hidden.Timed()}, -1)
 		}
 	}
 }
 
-// ttlBuckets is how many buckets of a table an estimate looks at.
+// ttlBuckets is the most buckets of a table that an estimate looks at.
 const ttlBuckets = 8
 
-// sampleTTLs adds the times to live of a random sample of tb's keys to d.
-func (part *partition) sampleTTLs(t *Txn, tb *table, d *DBCounts) {
-	var room [128]offheap.Ref
-	refs, pos := room[:0], t.random.Uint64()
-	for range ttlBuckets {
-		refs, pos = tb.d.Scan(part.heap, pos, refs)
-	}
-	for _, r := range refs {
-		if rec := dict.At(part.heap, r); rec.HasExpiry() {
-			d.ttlSum += max(rec.Expiry().MillisSince(t.now), 0)
-			d.ttlSamples++
-		}
+// sampleExpiries adds to d the expiry times in a random bucket of tb that has some, if it finds one.
+func (part *partition) sampleExpiries(t *Txn, tb *table, d *DBCounts) {
+	var room [64]offheap.Ref
+	pos := t.random.Uint64()
+	for n := 0; n < ttlBuckets && d.samples == 0; n++ {
+		var refs []offheap.Ref
+		refs, pos = tb.d.Scan(part.heap, pos, room[:0])
+		part.visitAll(refs, func(o value.Object) {
+			if o.Rec.HasExpiry() {
+				d.timeSum += int64(max(o.Rec.Expiry(), t.now))
+				d.samples++
+			}
+		})
 	}
 }
 

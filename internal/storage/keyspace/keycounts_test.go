@@ -3,6 +3,7 @@ package keyspace
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"sigrun/internal/storage/keyspace/locking"
 )
@@ -44,7 +45,7 @@ func TestKeyCountsRemembersAHeldPartition(t *testing.T) {
 	expectKeys(1)
 }
 
-func TestKeyCountsSamplesEachPartitionInTurn(t *testing.T) {
+func TestAverageTTL(t *testing.T) {
 	f := newFixture(t)
 	f.LockAll()
 	defer f.Unlock()
@@ -57,11 +58,12 @@ func TestKeyCountsSamplesEachPartitionInTurn(t *testing.T) {
 			}
 			f.Strings().Set(KeyOf(fmt.Append(nil, i)), []byte("v"), expiry)
 		}
-		for range f.ks.Partitions() {
+		for _, want := range []int64{ttl, max(ttl-1000, 0)} {
 			keyCounts.Update(f.Txn)
-		}
-		if dbs, _ := keyCounts.Totals(); dbs[0].AverageTTL() != ttl {
-			t.Errorf("the mean time to live is %d, want %d", dbs[0].AverageTTL(), ttl)
+			if dbs, _ := keyCounts.Totals(); dbs[0].AverageTTL() != want {
+				t.Errorf("the mean time to live is %d, want %d", dbs[0].AverageTTL(), want)
+			}
+			f.advance(time.Second)
 		}
 	}
 }

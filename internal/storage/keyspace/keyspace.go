@@ -15,10 +15,11 @@
 //	tables.go       which databases have tables
 //	change.go       who hears of a change, and when
 //	snapshot.go     snapshots without fork; also walk.go, handoff.go, frozen.go and copies.go
-//	expire.go       expiry
+//	expire.go       expiry; also agenda.go
 //	usage.go        counting the memory in use
 //	evict.go        eviction
-//	populated.go    the tables in which expiry and eviction look
+//	populated.go    the tables in which eviction looks
+//	keycounts.go    counting the keys of all databases
 //	adaptive.go     eviction under the adaptive policies; also rotation.go
 //	forecast.go     sampling keys for the predicted hit ratios
 //	trash.go        freeing in the background
@@ -173,8 +174,10 @@ func New(o Options) (*Keyspace, error) {
 		part.heap.CountIn(&ks.used)
 		part.mu = ks.PartitionMutex(i)
 		part.versions = new(versions)
+		part.agenda.next.Store(notDue)
 		for db := range part.tables {
 			part.tables[db] = ks.newTable()
+			part.enter(part.tables[db], db)
 		}
 		ks.partitions = append(ks.partitions, part)
 	}

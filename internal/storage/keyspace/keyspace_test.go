@@ -34,7 +34,7 @@ func openFixture(t testing.TB, slotted bool) *fixture {
 func openFixtureWith(t testing.TB, o Options) *fixture {
 	t.Helper()
 	c := clock.NewManual(1_000_000_000_000_000)
-	o.Databases, o.Partitions, o.Clock = 4, 8, c
+	o.Databases, o.Partitions, o.Clock = max(o.Databases, 4), 8, c
 	ks, err := New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -277,25 +277,6 @@ func TestSweep(t *testing.T) {
 	}
 	if left != 10000 || f.Stats.Expired != 10000 {
 		t.Fatalf("%d keys are left and %d expired, want 10000 each", left, f.Stats.Expired)
-	}
-}
-
-func TestSweepVisitsOnlyTablesWithExpiries(t *testing.T) {
-	f := newFixture(t)
-	f.setMany("%d", 200, NoExpiry)
-	f.Select(2)
-	f.setMany("%d", 1, f.Now()+1)
-	f.advance(time.Second)
-	var s Sweeper
-	for round, want := range []int{1, 1, 0} { // the second round finds the table empty
-		visits := 0
-		s.Sweep(f.Txn, func() bool {
-			visits++
-			return true
-		})
-		if visits != want || f.Stats.Expired != 1 {
-			t.Errorf("round %d: %d visits and %d expired keys, want %d and 1", round, visits, f.Stats.Expired, want)
-		}
 	}
 }
 

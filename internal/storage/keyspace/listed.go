@@ -7,10 +7,13 @@ import "sigrun/internal/storage/value"
 // list, so it may have stale keys until the Maintainer removes them.
 
 // List adds the key to its table's maintenance list. Call it when a change may have made value.Listing.Has true.
-func (m *Mutable) List() { m.l.tb.list(m.t.ks, m.k.B) }
+func (m *Mutable) List() { m.l.list(m.t.ks, m.k.B) }
 
-func (tb *table) list(ks *Keyspace, key []byte) {
-	if grown := tb.listed.Add(key); grown > 0 {
+func (l *location) list(ks *Keyspace, key []byte) {
+	if len(l.tb.listed.Keys()) == 0 && l.tb.visible {
+		l.part.listing.set(l.tb.db, l.tb)
+	}
+	if grown := l.tb.listed.Add(key); grown > 0 {
 		ks.otherUsed.Add(int64(grown))
 	}
 }
@@ -25,7 +28,7 @@ func (part *partition) listedValue(tb *table, key string) (o value.Object, ok bo
 // only the keys in the maintenance lists.
 func (g Global) AnyListed() bool {
 	for _, part := range g.t.ks.partitions {
-		for _, tb := range part.visibleFrom(0) {
+		for _, tb := range part.listing.from(0) {
 			for _, key := range tb.listed.Keys() {
 				if _, ok := part.listedValue(tb, key); ok {
 					return true
@@ -60,7 +63,7 @@ func (m *Maintainer) stepIn(t *Txn, part *partition) (found bool) {
 		return false
 	}
 	defer t.Unlock()
-	for db, tb := range part.visibleFrom(m.db) {
+	for db, tb := range part.listing.from(m.db) {
 		if db != m.db {
 			m.db, m.next = db, 0
 		}
@@ -71,6 +74,9 @@ func (m *Maintainer) stepIn(t *Txn, part *partition) (found bool) {
 			t.ks.otherUsed.Add(-int64(tb.listed.Remove(m.next)))
 		} else if o.Class().Listing.Maintain(o, t.now, maintainSteps) {
 			m.next++
+		}
+		if len(tb.listed.Keys()) == 0 {
+			part.listing.delete(db)
 		}
 		return true
 	}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/keylist"
@@ -23,29 +24,39 @@ const MaxPartitions = locking.MaxPartitions
 type partition struct {
 	mu      *thread.Mutex // see locking.Manager.PartitionMutex
 	heap    *offheap.Heap
-	tables  []*table   // of the first databases; see tables.go
-	far     []farTable // of the others, by ascending database
-	none    *table     // stands in for the tables that do not exist, and is always empty
+	tables  []*table     // of the first databases; see tables.go
+	far     dbMap[table] // of the others
+	none    *table       // stands in for the tables that do not exist, and is always empty
 	watched watch.Table
 	frozen  map[unsafe.Pointer]*frozen // values that a snapshot saves in slices, keyed by structureOf
 	index   int                        // position in Keyspace.partitions; never changes
 
+	agenda   agenda
+	listing  dbMap[table] // the visible tables that have a maintenance list; see listed.go
+	census   census
 	recency  recency
 	versions *versions // change counters; allocated separately, because they are written often
 }
 
 // table is one database's part in a partition.
 type table struct {
-	d          slottable.Table
-	noted      [scopes]bool // the table is known to be in Keyspace.populated
-	snapshot   *Snapshot    // the running snapshot, if it includes this table
-	snapshotDB int          // the table's database at the start of the snapshot
+	d            slottable.Table
+	noted        [scopes]bool // the table is known to be in Keyspace.populated
+	visible      bool         // the table belongs to database db; see partition.enter
+	db           int
+	due          clock.UnixMilli // nothing in a visible table expires earlier; see agenda
+	dueIndex     int             // position in agenda.tables
+	changedIndex int             // position in census.changed, or -1
+	snapshot     *Snapshot       // the running snapshot, if it includes this table
+	snapshotDB   int             // the table's database at the start of the snapshot
 
 	adaptive *adaptiveTable // nil unless an adaptive policy needs it
 
 	tags   *tagindex.Index // nil until a value has tags
 	listed keylist.List    // keys that need periodic maintenance; see listed.go
 	counts typeCounts      // number of values of certain types, for Global.Inventory
+
+	reported *DBCounts // what KeyCounts knows of the table; nil if nothing
 
 	column  *column // nil unless the table belongs to a Staging
 	counted bool    // the table itself is a part of Keyspace.Used, as in a far database
@@ -72,10 +83,11 @@ func KeyOf(b []byte) Key {
 }
 
 func (ks *Keyspace) newTable() *table {
+	tb := &table{d: slottable.Undivided(uint8(ks.partitionBits)), due: notDue, changedIndex: -1}
 	if ks.slotted {
-		return &table{d: slottable.Divided(uint8(hashslot.SlotBits - ks.partitionBits))}
+		tb.d = slottable.Divided(uint8(hashslot.SlotBits - ks.partitionBits))
 	}
-	return &table{d: slottable.Undivided(uint8(ks.partitionBits))}
+	return tb
 }
 
 func (ks *Keyspace) partitionOf(hash uint64) *partition { return ks.partitions[ks.PartitionOf(hash)] }

@@ -8,16 +8,15 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/storage/eviction"
 )
 
-// There are many tables, and most of them are empty. Eviction and expiry must not lock
-// thousands of tables to find a key, or to find that there is none. So for each kind of key that they look for, the
+// There are many tables, and most of them are empty. Eviction must not lock
+// thousands of tables to find a key, or to find that there is none. So for each kind of key that it looks for, the
 // keyspace keeps the set of tables that have such keys.
 //
 // A table enters a set when it gets its first key of the set's kind. It does not leave with its last one, or a job
-// queue that keeps running empty would update the shared set with every job. Instead, the Evictor or the Sweeper
+// queue that keeps running empty would update the shared set with every job. Instead, the Evictor
 // removes a table in which it finds nothing. Both happen with the table's partition locked, so a set never lacks a
 // table that belongs in it.
 
@@ -27,7 +26,6 @@ type scope int
 const (
 	allKeys      scope = iota
 	volatileKeys       // keys with an expiry
-	expiringKeys       // keys with an expiry or with expiring parts, such as hash fields
 	scopes
 )
 
@@ -39,21 +37,30 @@ func scopeOf(p eviction.Policy) scope {
 }
 
 func (tb *table) has(s scope) bool {
-	switch s {
-	case volatileKeys:
+	if s == volatileKeys {
 		return tb.d.Expires() > 0
-	case expiringKeys:
-		return tb.d.Expires()+tb.d.Timed() > 0
 	}
 	return tb.d.Len() > 0
 }
 
-// tableSet is a set of tables, by database and partition. Reading dbs takes no lock. The zero value is empty.
+// tableSet is a set of tables, by database and partition. Reading it takes no lock. The zero value is empty.
 type tableSet struct {
-	dbs cowlist.List[*populatedDB] // the databases that have a table in the set
+	// list has the databases that have a table in the set. Readers may keep it, so a removal needs a copy. To share
+	// that cost, databases without tables stay until they are half of the list.
+	list atomic.Pointer[[]*populatedDB]
 
-	mu       sync.Mutex // guards byNumber, and is held for each change
-	byNumber map[int]*populatedDB
+	mu       sync.Mutex           // is held for each change, and guards what follows
+	byNumber map[int]*populatedDB // the databases in list
+	vacant   int                  // how many of them have no table
+}
+
+// dbs returns the databases that have a table in the set, and some that have none. The caller must not change the
+// slice.
+func (s *tableSet) dbs() []*populatedDB {
+	if list := s.list.Load(); list != nil {
+		return *list
+	}
+	return nil
 }
 
 // populatedDB is one database's part of a tableSet.
@@ -75,29 +82,24 @@ func (db *populatedDB) partitionsFrom(first int) iter.Seq[int] {
 	}
 }
 
-// next returns the lowest partition from first on whose table for a database is in the set, or MaxPartitions if there
-// is none.
-func (s *tableSet) next(number, first int) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if db := s.byNumber[number]; db != nil {
-		for i := range db.partitionsFrom(first) {
-			if i >= first {
-				return i
-			}
+func (db *populatedDB) isVacant() bool {
+	for i := range db.partitions {
+		if db.partitions[i].Load() != 0 {
+			return false
 		}
 	}
-	return MaxPartitions
+	return true
 }
 
-// sorted returns the numbers of the databases in ascending order, in buffer if they fit.
-func (s *tableSet) sorted(buffer []int) []int {
-	buffer = buffer[:0]
-	for _, db := range s.dbs.Load() {
-		buffer = append(buffer, db.number)
+// sorted returns the numbers of the databases that have a table in the set, in ascending order.
+func (s *tableSet) sorted() (numbers []int) {
+	for _, db := range s.dbs() {
+		if !db.isVacant() {
+			numbers = append(numbers, db.number)
+		}
 	}
-	slices.Sort(buffer)
-	return buffer
+	slices.Sort(numbers)
+	return numbers
 }
 
 func (s *tableSet) add(number, partition int) {
@@ -106,28 +108,40 @@ func (s *tableSet) add(number, partition int) {
 	if s.byNumber == nil {
 		s.byNumber = map[int]*populatedDB{}
 	}
-	if s.byNumber[number] == nil {
-		s.byNumber[number] = &populatedDB{number: number}
-		s.dbs.Add(s.byNumber[number])
+	db := s.byNumber[number]
+	if db == nil {
+		db = &populatedDB{number: number}
+		s.byNumber[number] = db
+		s.list.Store(new(append(s.dbs(), db))) // readers do not look beyond their length
+	} else if db.isVacant() {
+		s.vacant--
 	}
-	s.byNumber[number].partitions[partition/64].Or(1 << (partition % 64))
+	db.partitions[partition/64].Or(1 << (partition % 64))
 }
 
 func (s *tableSet) remove(number, partition int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	db := s.byNumber[number]
-	if db == nil {
+	if db == nil || db.isVacant() {
 		return // another evictor has already removed the table
 	}
 	db.partitions[partition/64].And(^(1 << (partition % 64)))
-	for i := range db.partitions {
-		if db.partitions[i].Load() != 0 {
-			return
-		}
+	if db.isVacant() {
+		s.vacant++
 	}
-	delete(s.byNumber, number)
-	s.dbs.Remove(db)
+	if 2*s.vacant >= len(s.byNumber) {
+		s.dropVacant()
+	}
+}
+
+func (s *tableSet) dropVacant() {
+	list := slices.DeleteFunc(slices.Clone(s.dbs()), (*populatedDB).isVacant)
+	s.byNumber, s.vacant = make(map[int]*populatedDB, len(list)), 0 // a map never shrinks
+	for _, db := range list {
+		s.byNumber[db.number] = db
+	}
+	s.list.Store(&list)
 }
 
 // notePopulated adds tb, the table of part for a database, to the sets in ks.populated in which it belongs. Call

@@ -77,7 +77,7 @@ func (r *rotation) nextRound(ks *Keyspace, p eviction.Policy) {
 	if float64(r.recent) > maxRecentShare*float64(r.keys) {
 		ks.generations.End(r.generation)
 	}
-	*r = rotation{dbs: ks.populated[scopeOf(p)].dbs.Load(), lastKeys: r.keys, generation: ks.generations.Current()}
+	*r = rotation{dbs: ks.populated[scopeOf(p)].dbs(), lastKeys: r.keys, generation: ks.generations.Current()}
 }
 
 // seek skips the tables that are not populated, and reports whether the round has another one.

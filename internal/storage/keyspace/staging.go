@@ -101,15 +101,13 @@ func (g Global) Replace(s *Staging) {
 	g.t.waits.Replaced(all)
 	ks.Forecast.FlushAll()
 	g.t.dropEmptied()
-	for _, db := range slices.Backward(ks.InUse()) {
-		for _, part := range ks.partitions {
-			if tb := part.tableOf(db); !tb.d.Unused(part.heap) { // even a table without keys may own memory
+	for _, part := range ks.partitions {
+		for _, tb := range part.allVisible() {
+			ks.place(part, tb.db, part.none)
+			if !tb.d.Unused(part.heap) { // even a table without keys may own memory
 				ks.trash.add(discarded{part: part, tb: tb})
 			}
-			ks.place(part, db, part.none)
 		}
-	}
-	for _, part := range ks.partitions {
 		part.watched.Replaced(all, func(int, Key) (before, after watch.State) { return watch.Live, watch.Live })
 	}
 	s.withdraw()
@@ -125,9 +123,7 @@ func (g Global) Replace(s *Staging) {
 	// the bit.
 	ks.epoch.Store(0)
 	ks.inverted = nil
-	for db := range preallocatedDBs {
-		ks.generationOf(db).Add(1)
-	}
+	ks.endGenerations()
 	if g.t.tracker != nil {
 		g.t.tracker.Flushed(g.t)
 	}

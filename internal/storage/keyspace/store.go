@@ -34,7 +34,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 			t.noteOverwrite(k, o)
 		}
 		t.useBudget(l.part)
-		l.tb.forget(t.ks, o)
+		l.forget(t.ks, o)
 		t.ks.free(l.part, o)
 	}
 	if s.Expiry == KeepTTL {
@@ -47,6 +47,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 // types but strings.
 func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	l.tb.counts.add(kind, 1)
+	l.part.census.note(l.tb)
 	class := value.ClassOf(kind)
 	if class.Tags != nil {
 		o, _ := t.LookupRaw(k)
@@ -55,16 +56,17 @@ func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	}
 	if class.Listing != nil {
 		if o, _ := t.LookupRaw(k); o.Listed() {
-			l.tb.list(t.ks, k.B)
+			l.list(t.ks, k.B)
 		}
 	}
 }
 
-// forget takes o, which is about to leave tb, out of the table's counts and tags.
-func (tb *table) forget(ks *Keyspace, o value.Object) {
-	tb.counts.add(o.Rec.Kind(), -1)
-	if tb.tags != nil && o.HasTags() {
-		tb.setTags(ks, o.Rec.Key(), nil)
+// forget takes o, which is about to leave the table at l, out of the table's counts and tags.
+func (l *location) forget(ks *Keyspace, o value.Object) {
+	l.tb.counts.add(o.Rec.Kind(), -1)
+	l.part.census.note(l.tb)
+	if l.tb.tags != nil && o.HasTags() {
+		l.tb.setTags(ks, o.Rec.Key(), nil)
 	}
 }
 
@@ -102,8 +104,18 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	if policy.Adaptive() {
 		l.admit(t, r, k.Hash)
 	}
-	t.ks.notePopulated(l.part, l.tb, t.db)
+	l.noteGain(t, s)
 	return v
+}
+
+// noteGain tells the census, the agenda and Keyspace.populated that the table at l has a new record of shape s.
+func (l *location) noteGain(t *Txn, s dict.Shape) {
+	l.part.census.note(l.tb)
+	t.ks.notePopulated(l.part, l.tb, t.db)
+	if s.Kind == dict.KindTimed {
+		s.Expiry = 0 // only the Sweeper asks when the parts expire
+	}
+	l.noteDue(s.Expiry)
 }
 
 // reshape rewrites the record at l with shape s, in place if the block size stays the same. It returns the value bytes,
@@ -131,7 +143,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	t.access.Touch(rec, eviction.Write)
 	if had || s.Expiry >= 0 {
 		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
-		t.ks.notePopulated(l.part, l.tb, t.db)
+		l.noteGain(t, s)
 	}
 	if had != rec.HasExpiry() && t.ks.Policy() == eviction.VolatileAdaptive {
 		l.expiryToggled(t)
@@ -139,9 +151,10 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:
 		l.tb.d.SetTimed(l.d, h, &l.pos, is)
-		t.ks.notePopulated(l.part, l.tb, t.db)
+		l.noteGain(t, s)
 	case is: // the new value may have other parts that expire
 		l.d.NoteDue(h, &l.pos, 0)
+		l.noteDue(0)
 	}
 	return v
 }
@@ -257,7 +270,7 @@ func (l *location) remove(t *Txn, k Key) {
 // unlink deletes the record at l, but does not free the value's blocks outside the record.
 func (l *location) unlink(t *Txn, k Key) {
 	l.part.noteChange(t, k, true)
-	l.tb.forget(t.ks, l.object())
+	l.forget(t.ks, l.object())
 	r := l.pos.Ref()
 	l.tb.d.Delete(l.d, l.part.heap, &l.pos)
 	if l.tb.adaptive != nil {

@@ -18,12 +18,6 @@ import (
 // preallocatedDBs is the number of the first far database.
 const preallocatedDBs = 64
 
-// farTable is the table of a far database in a partition.
-type farTable struct {
-	db int
-	tb *table
-}
-
 // tableOverhead is about how many bytes a table takes in partition.far, Keyspace.populated, KeyCounts and a Snapshot.
 const tableOverhead = 384
 
@@ -47,14 +41,9 @@ func (ks *Keyspace) InUse() []int {
 	for i := range dbs {
 		dbs[i] = i
 	}
-	far := ks.populated[allKeys].sorted(nil)
+	far := ks.populated[allKeys].sorted()
 	first, _ := slices.BinarySearch(far, preallocatedDBs)
 	return append(dbs, far[first:]...)
-}
-
-// findFar returns where a far database is in part.far, or would be.
-func (part *partition) findFar(db int) (i int, found bool) {
-	return slices.BinarySearchFunc(part.far, db, func(f farTable, db int) int { return cmp.Compare(f.db, db) })
 }
 
 // tableOf returns the partition's table of a database, which may be none.
@@ -62,10 +51,7 @@ func (part *partition) tableOf(db int) *table {
 	if db < len(part.tables) {
 		return part.tables[db]
 	}
-	if i, found := part.findFar(db); found {
-		return part.far[i].tb
-	}
-	return part.none
+	return cmp.Or(part.far.get(db), part.none)
 }
 
 // selected is the partition's table of t's database, which may be none.
@@ -83,8 +69,8 @@ func (t *Txn) addTable(part *partition) *table {
 	if t.db == stagedDB {
 		tb.column, t.staged.tables[part.index] = t.staged, tb
 	} else {
-		i, _ := part.findFar(t.db)
-		part.far = slices.Insert(part.far, i, farTable{t.db, tb})
+		part.far.set(t.db, tb)
+		part.enter(tb, t.db)
 	}
 	return tb
 }
@@ -106,30 +92,59 @@ func (ks *Keyspace) count(tb *table, counted bool) {
 // place makes tb, which may be none, the table of a database in part. The caller takes care of the old one. Only a
 // far database may change while not all partitions are locked.
 func (ks *Keyspace) place(part *partition, db int, tb *table) {
-	isFar := db >= len(part.tables)
-	if isFar && tb != part.none && tb.d.Len() == 0 {
+	old, isFar := part.tableOf(db), db >= len(part.tables)
+	if old == tb && tb == part.none {
+		return
+	}
+	if old.db == db { // or else a swap has just placed it elsewhere
+		part.leave(old)
+	}
+	part.leave(tb)
+	switch {
+	case !isFar && tb == part.none:
+		tb = ks.newTable()
+	case isFar && tb != part.none && tb.d.Len() == 0:
 		ks.drain(part, tb, 0, math.MaxInt)
 		tb = part.none
 	}
-	switch i, found := part.findFar(db); {
-	case !isFar && tb == part.none:
-		part.tables[db] = ks.newTable()
+	switch {
 	case !isFar:
 		part.tables[db] = tb
-	case tb == part.none && found:
-		part.far = slices.Delete(part.far, i, i+1)
-		if len(part.far) < cap(part.far)/4 {
-			part.far = append([]farTable(nil), part.far...)
-		}
-	case found:
-		part.far[i].tb = tb
-	case tb != part.none:
-		part.far = slices.Insert(part.far, i, farTable{db, tb})
+	case tb == part.none:
+		part.far.delete(db)
+	default:
+		part.far.set(db, tb)
 	}
 	if tb != part.none {
 		ks.count(tb, isFar)
+		part.enter(tb, db)
 	}
 	ks.noteMoved(part, db)
+}
+
+// enter makes tb, which has become the table of a database, known to the partition's periodic work.
+func (part *partition) enter(tb *table, db int) {
+	tb.visible, tb.db = true, db
+	if tb.expires() {
+		part.agenda.set(tb, 0) // the Sweeper finds the real time
+	}
+	if len(tb.listed.Keys()) > 0 {
+		part.listing.set(db, tb)
+	}
+	if tb.d.Len() > 0 {
+		part.census.note(tb)
+	}
+}
+
+// leave undoes enter, if tb is visible.
+func (part *partition) leave(tb *table) {
+	if !tb.visible {
+		return
+	}
+	tb.visible = false
+	part.agenda.set(tb, notDue)
+	part.listing.delete(tb.db)
+	part.census.drop(tb)
 }
 
 // emptiedTable is a far database's table that has lost its last key.
@@ -165,13 +180,16 @@ func (part *partition) visibleFrom(db int) iter.Seq2[int, *table] {
 				return
 			}
 		}
-		first, _ := part.findFar(db)
-		for _, f := range part.far[first:] {
-			if !yield(f.db, f.tb) {
-				return
-			}
-		}
+		part.far.from(db)(yield)
 	}
+}
+
+// allVisible returns the tables of all databases, for a caller that is about to replace some of them.
+func (part *partition) allVisible() (tables []*table) {
+	for _, tb := range part.visibleFrom(0) {
+		tables = append(tables, tb)
+	}
+	return tables
 }
 
 // tablesFrom yields the tables of a locked partition by ascending ID, from id on. Those of the Stagings come last: a

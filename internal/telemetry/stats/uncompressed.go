@@ -34,9 +34,6 @@ func (h *Host) entryBytes() int64 {
 	_, coldElements := ks.Tier.ColdSize()
 	flatElements := coldElements + ks.Compression.TableElements.Load()
 	bytes := ks.UsedFor(offheap.Tables)/tableEntryBytes*extraPerEntry + flatElements*extraPerFlatElement
-	databases, _ := h.KeyCounts.Totals()
-	for _, db := range databases {
-		bytes += int64(db.Volatile) * extraPerExpiry
-	}
-	return bytes
+	_, volatile := h.KeyCounts.Sum()
+	return bytes + volatile*extraPerExpiry
 }
