@@ -49,10 +49,8 @@
 // stall the cores too. Set TMPDIR=/dev/shm to see only the servers' own latency during
 // snapshots.
 //
-// The default peer is the server that test/peers installs. Valkey normally ships with
-// jemalloc, so bench preloads it if the machine has it. This peer has no TLS. Use -peer
-// or SIGRUN_PEER to choose another, such as conda-forge's valkey-server, which has
-// both.
+// The default peer is Valkey as it ships, with jemalloc and TLS: conda-forge's build, which
+// test/peers installs. Use -peer or SIGRUN_PEER to choose another.
 package main
 
 import (
@@ -107,7 +105,7 @@ func parseFlags() flags {
 		"instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
 	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed or a cell is not run")
 	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
-	flag.StringVar(&o.Peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
+	flag.StringVar(&o.Peer, "peer", "", "valkey-server to compare with (default: conda-forge's, from test/peers)")
 	flag.StringVar(&o.Ours, "ours", "", "sigrun to measure (default: built from this tree)")
 	flag.StringVar(&o.Previous, "previous", "", "an earlier sigrun, for the cells that compare two builds")
 	flag.StringVar(&o.ServerCores, "server-cores", "", "cores for the server, such as 0,2 (default: the first)")

@@ -2,14 +2,13 @@ package rig
 
 import (
 	"cmp"
+	"debug/buildinfo"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 
-	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -30,12 +29,10 @@ type contenders struct {
 
 // findContenders builds or installs the servers, unless the options name them.
 func findContenders(o Options, root string) (c contenders, err error) {
-	c.Versions = map[string]string{"go": runtime.Version(), "ours": o.Ours}
 	if o.Ours == "" {
 		if o.Ours, err = buildOurs(root); err != nil {
 			return c, err
 		}
-		c.Versions["ours"] = cmp.Or(describeCommit(root), o.Ours)
 	}
 	if o.Peer == "" {
 		if o.Peer, err = installPeer(root); err != nil {
@@ -44,7 +41,8 @@ func findContenders(o Options, root string) (c contenders, err error) {
 	}
 	c.Kinds[Ours] = NewKind(ContenderNames[Ours], fromAnywhere(o.Ours), "server")
 	c.Kinds[Peer] = NewKind(ContenderNames[Peer], fromAnywhere(o.Peer))
-	err = c.describePeer()
+	c.Versions = map[string]string{"ours": describeBuild(BinaryOf(c.Kinds[Ours]))}
+	c.Versions["peer"], err = VersionOf(c.Kinds[Peer])
 	return c, err
 }
 
@@ -76,52 +74,45 @@ func buildOurs(root string) (path string, err error) {
 	return path, nil
 }
 
-// installPeer returns the server that test/peers installs, or the one that SIGRUN_PEER names.
+// installPeer returns the server that SIGRUN_PEER names, or else Valkey as it ships: with jemalloc and TLS.
 func installPeer(root string) (path string, err error) {
 	if out, err := exec.Command(filepath.Join(root, "test", "peers", "install")).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("installing the peer: %w\n%s", err, out)
 	}
-	return testkit.FindPeer()
-}
-
-// describeCommit returns "" outside a repository.
-func describeCommit(root string) string {
-	describe := exec.Command("git", "describe", "--always", "--dirty", "--abbrev=12")
-	describe.Dir = root
-	out, err := describe.Output()
+	shipped := filepath.Join(root, ".cache", "valkey-tools", "bin", "valkey-server")
+	path, err = exec.LookPath(cmp.Or(os.Getenv("SIGRUN_PEER"), shipped))
 	if err != nil {
-		return ""
+		return "", fmt.Errorf("%w\ninstall micromamba, mamba or conda, or name a valkey-server with -peer", err)
 	}
-	return "commit " + strings.TrimSpace(string(out))
+	return path, nil
 }
 
-// jemallocPlaces are where distributions put the allocator that Valkey's own packages are built with.
-var jemallocPlaces = []string{
-	"/usr/lib/*/libjemalloc.so.2", "/usr/lib/libjemalloc.so.2", "/usr/lib64/libjemalloc.so.2",
-	"/usr/local/lib/libjemalloc.so.2", "/opt/homebrew/lib/libjemalloc.so.2",
-}
-
-// describePeer asks the peer for its version, and gives it jemalloc if it was built on libc's allocator.
-func (c *contenders) describePeer() error {
-	const allocator = "peer's allocator"
-	version, err := VersionOf(c.Kinds[Peer])
+// describeBuild says what the compiler has recorded in a program: its commit, and whether it had a profile.
+func describeBuild(program string) string {
+	path, _ := exec.LookPath(program) // ReadFile reports a missing program
+	info, err := buildinfo.ReadFile(path)
 	if err != nil {
-		return err
+		return program + ", an unknown build"
 	}
-	c.Versions["peer"] = version
-	if !strings.Contains(version, "malloc=libc") {
-		c.Versions[allocator] = "its own"
-		return nil
+	return describeSettings(info)
+}
+
+func describeSettings(info *buildinfo.BuildInfo) string {
+	set := map[string]string{}
+	for _, s := range info.Settings {
+		set[s.Key] = s.Value
 	}
-	for _, pattern := range jemallocPlaces {
-		if found, err := filepath.Glob(pattern); err == nil && len(found) > 0 {
-			c.Kinds[Peer].Env = []string{"LD_PRELOAD=" + found[0]}
-			c.Versions[allocator] = "jemalloc, preloaded from " + found[0]
-			return nil
-		}
+	text := fmt.Sprintf("commit %.12s", cmp.Or(set["vcs.revision"], "unknown"))
+	if set["vcs.modified"] == "true" {
+		text += " with changes"
 	}
-	c.Versions[allocator] = "libc's: slower and larger than as shipped; install libjemalloc2 for fair figures"
-	return nil
+	if tags := set["-tags"]; tags != "" {
+		text += ", tags " + tags
+	}
+	if set["-pgo"] == "" {
+		return text + ", " + info.GoVersion + " without the compiler's profile"
+	}
+	return text + ", " + info.GoVersion + " with the compiler's profile"
 }
 
 // VersionOf returns what a server prints for --version.

@@ -45,7 +45,7 @@ func withInstalled(path string, run Runner) Runner {
 func (r *Rig) InstalledPeer(path string) (kind harness.Kind, installed bool) {
 	binary := filepath.Join(Checked(testkit.FindRoot()), ".cache", path)
 	kind = NewKind(ContenderNames[Peer], binary)
-	kind.Env = append([]string{"SIGRUN_PEER=" + BinaryOf(r.Kinds[Peer])}, r.Kinds[Peer].Env...)
+	kind.Env = []string{"SIGRUN_PEER=" + BinaryOf(r.Kinds[Peer])}
 	_, err := os.Stat(binary)
 	return kind, err == nil
 }
