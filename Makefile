@@ -15,7 +15,7 @@ override GOFLAGS += -trimpath -pgo=$(PGO) -gcflags=all=-dwarf=false $(if $(TAGS)
 export GOFLAGS
 
 .PHONY: build run help clean packages check peers test test-ci race test-all test-exhaustive outages kubernetes \
-	cover fuzz bench
+	cover fuzz bench report
 .NOTPARALLEL:
 
 build: ## build bin/sigrun; PGO=auto adds the compiler's profile, as in the packages
@@ -30,12 +30,15 @@ help: ## show this list
 clean: ## remove builds and downloads
 	rm -rf bin dist .cache
 
-packages kubernetes bench: PGO = auto
+packages kubernetes bench report: PGO = auto
 packages: ## build packages, images and archives into dist/; TARGETS=linux/amd64 selects some
 	go run -C packaging . $(if $(WITH_SHELL),-shell) $(TARGETS)
 
 bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
 	go run ./bench $(BENCH)
+
+report: peers ## measure how this machine's cores pay off, and write sigrun-report.txt to send us; up to half an hour
+	go run ./bench -cells cores,clients,stages -rounds 3 -report sigrun-report.txt $(BENCH)
 
 check: ## run gofmt, vet, staticcheck and the style rules, and type-check for other systems
 	@scripts/check $(TAGS)

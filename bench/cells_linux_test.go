@@ -49,6 +49,15 @@ func TestSomeCells(t *testing.T) {
 	}
 }
 
+func TestCellsOfManyCores(t *testing.T) {
+	testkit.Long(t, "it starts a dozen servers")
+	r := rig.WithoutPeer(t, tiny)
+	expectFigures(t, r, "clients-get,stage-aof,stage-raft-log,stage-replica,stage-accept,replica-events")
+	if len(r.Cores.All) > 1 {
+		expectFigures(t, r, "stage-feed,stage-hub")
+	}
+}
+
 // TestCacheCells makes up its documents, so that these cells are tested where the real ones are not installed.
 func TestCacheCells(t *testing.T) {
 	testkit.Long(t, "it fills a dozen servers")

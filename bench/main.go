@@ -9,6 +9,7 @@
 //	go run ./bench -from real.json -chart real.svg
 //	go run ./bench -cells cores -chart cores.svg
 //	go run ./bench -cells breadth -suites DIR -tsv breadth.tsv -chart breadth.svg
+//	go run ./bench -cells cores,clients,stages -report sigrun-report.txt
 //	go run ./bench -check                   exit status 1 when a bar is missed
 //
 // How it measures:
@@ -39,7 +40,8 @@
 // them a cell says NOT RUN, and why.
 //
 // Package cells defines the measurements, rig runs the servers, and traffic and openloop
-// send the requests. Package breadth reads and runs the workloads that Redis publishes.
+// send the requests. Package breadth reads and runs the workloads that Redis publishes,
+// and package stages times the serial parts of the server.
 // This package has the command line and the report.
 //
 // The servers come from test/harness. A step that fails ends its cell, much as t.Fatal ends a
@@ -70,6 +72,7 @@ import (
 type flags struct {
 	rig.Options
 	cells     string
+	textFile  string
 	jsonFile  string
 	tsvFile   string
 	chartFile string
@@ -96,6 +99,7 @@ func parseFlags() flags {
 		"`folder` with the workloads for the group breadth: test-suites of redis-benchmarks-specification")
 	flag.StringVar(&o.Only, "only", "", "measure only those of its workloads whose names match this `regexp`")
 	flag.StringVar(&o.tsvFile, "tsv", "", "also write the figures of each of those workloads to this `file`")
+	flag.StringVar(&o.textFile, "report", "", "also write the environment and the table to this `file`")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "",
 		"also draw the real workloads into this SVG `file`, or the group cores or breadth if it is measured alone")

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -20,6 +22,7 @@ import (
 // report prints the table line by line, as the figures come in.
 type report struct {
 	out                    io.Writer
+	text                   bytes.Buffer      // a copy of what was printed
 	facts                  map[string]string // the environment
 	rows                   []row
 	missed, failed, notRun int
@@ -38,7 +41,9 @@ func newReport(r *rig.Rig, out io.Writer) *report {
 	facts["scale"] = strconv.FormatFloat(r.Scale, 'g', -1, 64)
 	facts["began"] = time.Now().UTC().Format(time.RFC3339)
 	facts["load average before"] = host.LoadAverage()
-	return &report{out: out, facts: facts}
+	p := &report{facts: facts}
+	p.out = io.MultiWriter(out, &p.text)
+	return p
 }
 
 // The forms of the table's lines: the name, which is printed first because some
@@ -130,6 +135,11 @@ func (p *report) verdict(check bool) error {
 // save writes the files that the options ask for.
 func (p *report) save(o flags) error {
 	measured := figures{p.facts, p.rows}
+	if o.textFile != "" {
+		if err := os.WriteFile(o.textFile, p.text.Bytes(), 0o644); err != nil {
+			return err
+		}
+	}
 	if o.jsonFile != "" {
 		if err := measured.write(o.jsonFile); err != nil {
 			return err

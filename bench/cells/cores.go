@@ -3,13 +3,12 @@ package cells
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"sigrun/bench/host"
 	"sigrun/bench/rig"
 	"sigrun/bench/traffic"
-	"sigrun/test/harness"
 )
 
 // scalingLoad is a load whose throughput is measured on more and more cores.
@@ -47,18 +46,30 @@ func coreCells() (cells []Cell) {
 	for _, l := range scalingLoads {
 		cells = append(cells, Cell{"cores-" + l.name, "cores", "op/s", high, NoLimit, NoLimit, l.run, l.about})
 	}
-	return cells
+	return slices.Concat(cells, clientCells("set", setKey), clientCells("get", getKey), stageCells,
+		ofModule("search", []Cell{indexedReplicaCell}))
+}
+
+// warmUp is how long a server on those cores gets to put its loops in use.
+func warmUp(r *rig.Rig, cores []int) time.Duration {
+	return r.Shortened(min(time.Duration(len(cores))*time.Second, scalingWarmUp))
+}
+
+// startOn starts a contender that makes use of those cores.
+func startOn(r *rig.Rig, who int, cores []int, settings ...string) *server {
+	kind := rig.Pinned(r.Kinds[who], cores)
+	if who == peer {
+		kind = kind.With(fmt.Sprint("io-threads ", len(cores)))
+	}
+	return r.Start(kind, settings...)
 }
 
 // run doubles the server's cores up to those of -server-cores. If that is only one, the server gets up to half of the
 // machine, but at least two cores, and the generator the other half. The cell's figures are those on the most cores.
 func (l scalingLoad) run(r *rig.Rig) (out rig.Outcome) {
-	cores := r.Cores.Server
-	if all := r.Cores.All; len(cores) == 1 && len(all) > 1 {
-		cores = all[:max(len(all)/2, 2)]
-		harness.Must(host.PinSelf(all[len(all)/2:]))
-		defer func() { harness.Must(host.PinSelf(r.Cores.Generator)) }()
-	}
+	halves, restore := r.Cores.Halves(2)
+	defer restore()
+	cores := halves.Server
 	for n := 0; n < len(cores); {
 		n = min(max(2*n, 1), len(cores))
 		got := rig.Sample(1, func(who int) float64 { return l.rate(r, who, cores[:n]) }).Most()
@@ -70,17 +81,13 @@ func (l scalingLoad) run(r *rig.Rig) (out rig.Outcome) {
 
 // rate returns the operations per second of a fresh server on some cores, in its best round.
 func (l scalingLoad) rate(r *rig.Rig, who int, cores []int) (best float64) {
-	kind := rig.Pinned(r.Kinds[who], cores)
-	if who == peer {
-		kind = kind.With(fmt.Sprint("io-threads ", len(cores)))
-	}
-	s := r.Start(kind, l.settings...)
+	s := startOn(r, who, cores, l.settings...)
 	defer rig.Stop(s)
 	l.load.prepare(s, r.Options)
 	load := l.load.loop(r.Options)
 	load.Conns = max(speedConns, connsPerCore*len(cores))
 	load.Numbers = traffic.Fresh(cmp.Or(l.load.keys, r.Keys))
-	rateFor(r.Shortened(min(time.Duration(len(cores))*time.Second, scalingWarmUp)), s, load)
+	rateFor(warmUp(r, cores), s, load)
 	for range r.Rounds {
 		best = max(best, rateFor(r.Shortened(time.Second), s, load))
 	}

@@ -25,10 +25,12 @@ func published(subscribers int, messages int64) rig.Runner {
 
 // subscribe has n clients subscribe to the channel. Each reads so many bytes at a time and throws them away, until s
 // is stopped.
-func subscribe(s *server, n, buffer int) {
+func subscribe(s *server, n, buffer int) { subscribeTo(s, "news", n, buffer) }
+
+func subscribeTo(s *server, channel string, n, buffer int) {
 	for range n {
 		c := s.Dial()
-		c.MustDo("SUBSCRIBE", "news")
+		c.MustDo("SUBSCRIBE", channel)
 		harness.Must(c.Conn().SetDeadline(time.Time{}))
 		go func() {
 			in := make([]byte, buffer)

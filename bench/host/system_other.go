@@ -60,3 +60,12 @@ func DiskReadBytes(int) (float64, error) { return 0, ErrNotLinux }
 
 // TimeDirectReads needs Linux.
 func TimeDirectReads(string, []int64) ([]float64, error) { return nil, ErrNotLinux }
+
+// ThreadNanos needs Linux.
+func ThreadNanos() (int64, error) { return 0, ErrNotLinux }
+
+// Accept needs Linux.
+func Accept(uintptr) (fd uintptr, err error) { return 0, ErrNotLinux }
+
+// PinGoroutine needs Linux.
+func PinGoroutine(int) error { return ErrNotLinux }

@@ -2,6 +2,7 @@
 package openloop
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"time"
@@ -83,6 +84,7 @@ func NewTimes() *hdrhistogram.Histogram { return hdrhistogram.New(1, 600_000_000
 // Options describe a load.
 type Options struct {
 	Addr    string
+	Conns   int     // 0 for a few
 	Rate    float64 // requests a second, of all kinds together
 	Kinds   []Kind
 	Sharing bool // the server runs on the same cores as the generator
@@ -92,7 +94,8 @@ type Options struct {
 
 // Connect returns a load that is ready to run. The caller closes it.
 func Connect(o Options) (*Load, error) {
-	g := &Load{conns: defaultConns, rate: o.Rate, sharing: o.Sharing, kinds: o.Kinds, witness: o.Witness}
+	conns := cmp.Or(o.Conns, defaultConns)
+	g := &Load{conns: conns, rate: o.Rate, sharing: o.Sharing, kinds: o.Kinds, witness: o.Witness}
 	g.stops.Unwatched = o.Witness == nil
 	if err := g.connect(o.Addr); err != nil {
 		g.Close()

@@ -52,3 +52,16 @@ func (p Placement) FreeGenerator() (confine func()) {
 	harness.Must(host.PinSelf(p.All))
 	return func() { harness.Must(host.PinSelf(p.Generator)) }
 }
+
+// Halves returns a placement for a server that should have many cores: p if -server-cores has given it several, and
+// otherwise half of the machine, or least cores if that is more. This process gets the other half until it calls
+// restore.
+func (p Placement) Halves(least int) (halves Placement, restore func()) {
+	if len(p.Server) > 1 || len(p.All) == 1 {
+		return p, func() {}
+	}
+	half := len(p.All) / 2
+	halves = Placement{Server: p.All[:max(half, least)], Generator: p.All[half:], All: p.All}
+	harness.Must(host.PinSelf(halves.Generator))
+	return halves, func() { harness.Must(host.PinSelf(p.Generator)) }
+}

@@ -10,7 +10,12 @@ import (
 
 // OpenLoop returns a load of that many requests a second, connected to s. The caller closes it.
 func (p Placement) OpenLoop(s *harness.Node, rate float64, kinds ...openloop.Kind) *openloop.Load {
-	o := openloop.Options{Addr: s.Addr, Rate: rate, Kinds: kinds, Sharing: p.Sharing()}
+	return p.OpenLoopOf(0, s, rate, kinds...)
+}
+
+// OpenLoopOf is OpenLoop with that many connections.
+func (p Placement) OpenLoopOf(conns int, s *harness.Node, rate float64, kinds ...openloop.Kind) *openloop.Load {
+	o := openloop.Options{Addr: s.Addr, Conns: conns, Rate: rate, Kinds: kinds, Sharing: p.Sharing()}
 	if !o.Sharing && len(p.Server) == 1 {
 		// A witness needs the right to raise its priority. Without one, the note says so.
 		o.Witness, _ = witness.Call(p.Server[0])

@@ -32,6 +32,8 @@ type ClosedLoop struct {
 	NoNils   bool        // a nil reply is a mistake of the cell: the keys are there
 	Refusals bool        // error replies count as replies
 	Done     func() bool // if set, it says after replies whether to stop
+
+	Reconnect bool // each pipeline gets a new connection
 }
 
 // Run sends load.total commands to addr, rounded up to whole pipelines, and
@@ -47,7 +49,7 @@ func (load ClosedLoop) Run(addr string, ready func()) (int64, time.Duration, err
 		Conns: load.Conns, Threads: min(load.Conns, runtime.GOMAXPROCS(0)), Batch: load.Pipeline,
 		Connect: func(int) (net.Conn, error) { return dial(addr) },
 		Source:  func(conn int) loadgen.Source { return newRequest(load.Args, load.Pipeline, load.Numbers(conn)) },
-		Check:   failAfter(LoadTimeout),
+		Check:   failAfter(LoadTimeout), Reconnect: load.Reconnect,
 	}
 	if load.Suffix != nil {
 		plan.Batch++

@@ -114,6 +114,9 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 	}
 }
 
+// Appetite returns how many bytes of input one call of Apply should get, if that many have arrived.
+func (s *Stream) Appetite() int { return 256 << 10 }
+
 // Drain is like Apply, but the consumed bytes are undefined afterwards. A large transaction then needs no more memory
 // than on the server that ran it, because it moves into the feed.
 func (s *Stream) Drain(input []byte) (consumed int, ackWanted bool, err error) {
