@@ -49,6 +49,7 @@ func (s *Service) Rerun(run command.Handler) command.Handler {
 			}
 			return run(c)
 		case c.MayBlock():
+			s.background.note(ix)
 			s.background.wake()
 			return startAgain(backfillStopped)
 		}

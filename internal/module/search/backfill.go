@@ -93,6 +93,8 @@ func (b *backfill) start(t *keyspace.Txn, completeFields int) {
 	if t.Database().Len() <= maxInlineKeys {
 		b.finish(t)
 	}
+	ix.service.background.note(ix)
+	ix.service.background.wake()
 }
 
 // finish scans to the end, or until memory is short. t has locked all partitions and selected the index's database.

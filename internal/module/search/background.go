@@ -14,20 +14,38 @@ import (
 
 // background is the goroutine that advances backfills, indexes deferred keys, sweeps posting lists, frees dropped
 // indexes and closes idle cursors. It starts with the first index.
+//
+// It visits the indexes that have been changed or are incomplete. An idle index can have work too: its last query has
+// left garbage behind, or memory has become short. So each second it also visits some of all indexes, in turn.
 type background struct {
-	service *Service
-	started atomic.Bool
-	running sync.WaitGroup
-	wakeups event.Wakeup
-	closed  atomic.Bool
-	freeing []*Index // indexes taken from dropped, now being freed
+	service   *Service
+	started   atomic.Bool
+	running   sync.WaitGroup
+	wakeups   event.Wakeup
+	closed    atomic.Bool
+	freeing   []*Index // indexes taken from dropped, now being freed
+	patrolled int      // the position in Catalog.indexes of the last index that has had its turn
 
 	mu      sync.Mutex
 	dropped []*Index
+	noted   []*Index // the indexes to visit next
 }
 
 // maxWorkerLockTime is how long the work on one index keeps the worker lock.
 const maxWorkerLockTime = 200 * time.Microsecond
+
+// patrolSize is how many indexes have their turn in a second.
+const patrolSize = 128
+
+// note asks for a visit to ix within a second, or after the next call of wake.
+func (b *background) note(ix *Index) {
+	if ix.noted.Load() || ix.noted.Swap(true) {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.noted = append(b.noted, ix)
+}
 
 func (b *background) wake() {
 	if !b.started.Swap(true) {
@@ -69,25 +87,62 @@ func (b *background) run() {
 	var pacer thread.Pacer
 	for !b.closed.Load() {
 		busy := b.freeSlice()
-		for i, exists := 0, true; exists; i++ {
+		workerLock.Lock()
+		noted := b.takeNoted()
+		workerLock.Unlock()
+		for _, ix := range noted {
 			workerLock.Lock() // the catalog may change between two indexes
-			exists = i < len(s.Catalog.indexes) && !s.loading
-			if exists && b.maintain(t, s.Catalog.indexes[i]) {
-				busy = true
-			}
+			busy = b.visit(t, ix) || busy
 			workerLock.Unlock()
 		}
 		if busy {
 			pacer.Yield()
-			continue
+			b.wakeups.Raise()
 		}
 
 		select {
 		case <-b.wakeups:
 		case <-ticker.C:
 			s.Cursors.Expire(clock.Millis(s.Clock))
+			workerLock.Lock()
+			b.patrol()
+			workerLock.Unlock()
 		}
 	}
+}
+
+// patrol notes the indexes whose turn it is. The caller holds a worker lock.
+func (b *background) patrol() {
+	all := b.service.Catalog.indexes
+	for range min(len(all), patrolSize) {
+		b.patrolled = (b.patrolled + 1) % len(all)
+		b.note(all[b.patrolled])
+	}
+}
+
+// takeNoted returns the indexes to visit now. The caller holds a worker lock.
+func (b *background) takeNoted() (noted []*Index) {
+	if b.service.loading {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	noted, b.noted = b.noted, nil
+	return noted
+}
+
+// visit does a slice of work on a noted index if it can, and reports whether it could go on at once. It notes the index
+// again unless that is done. The caller holds a worker lock.
+func (b *background) visit(t *keyspace.Txn, ix *Index) (more bool) {
+	ix.noted.Store(false)
+	if ix.Dropped() {
+		return false
+	}
+	more = !b.service.loading && b.maintain(t, ix)
+	if more || b.service.loading || ix.backfill.running() || ix.deferred.any() {
+		b.note(ix)
+	}
+	return more
 }
 
 // freeSlice frees a bounded part of a dropped index and reports whether more is left.

@@ -2,7 +2,7 @@ package search
 
 import (
 	"slices"
-	"sync/atomic"
+	"sync"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
@@ -15,10 +15,13 @@ import (
 // Catalog is the indexes of a server, with their names and aliases. Its readers hold a worker lock, and its writers
 // have locked all partitions.
 type Catalog struct {
-	service *Service
-	indexes []*Index // in the order of creation
-	names   map[name]*Index
-	listed  atomic.Pointer[[]Listing]
+	service   *Service
+	names     map[name]*Index
+	prefixes  prefixTable
+	temporary []*Index // those of indexes that expire
+
+	listMu  sync.Mutex // is also held to change indexes or an Index.listing, so that List needs no other lock
+	indexes []*Index   // in the order of creation
 }
 
 // Listing describes an index to callers that hold neither a worker lock nor the index's lock.
@@ -30,19 +33,20 @@ type Listing struct {
 
 // List returns a Listing for every index. Unlike All, it needs no worker lock.
 func (c *Catalog) List() []Listing {
-	if list := c.listed.Load(); list != nil {
-		return *list
-	}
-	return nil
-}
-
-// list rebuilds the slice that List returns. No other command may be running.
-func (c *Catalog) list() {
+	c.listMu.Lock()
+	defer c.listMu.Unlock()
 	list := make([]Listing, len(c.indexes))
 	for i, ix := range c.indexes {
-		list[i] = Listing{ix, ix.Schema().Fields, &ix.Metrics}
+		list[i] = ix.listing
 	}
-	c.listed.Store(&list)
+	return list
+}
+
+// list updates what List says of ix. No other command may be running.
+func (c *Catalog) list(ix *Index) {
+	c.listMu.Lock()
+	defer c.listMu.Unlock()
+	ix.listing = Listing{ix, ix.Schema().Fields, &ix.Metrics}
 }
 
 type name struct {
@@ -97,16 +101,10 @@ func (c *Catalog) Open(ctx *command.Ctx, name []byte) (*Index, error) {
 // All returns the indexes of all databases, oldest first. The caller must not change the slice.
 func (c *Catalog) All() []*Index { return c.indexes }
 
-// Overdue returns the temporary indexes that have been idle for too long. It resets the idle time instead if counting
-// is false (a replica does not see its primary's queries) or if the index is disabled.
+// Overdue returns the indexes for which Index.Overdue is true.
 func (c *Catalog) Overdue(now clock.UnixMilli, counting bool) (overdue []*Index) {
-	for _, ix := range c.indexes {
-		def := ix.Schema()
-		switch {
-		case !def.Has(schema.Temporary):
-		case !counting || ix.Health.Disabled():
-			ix.Usage.UsedElsewhere(now)
-		case now.MillisSince(max(ix.Usage.Last(), ix.Usage.elsewhere.Load())) > def.Idle:
+	for _, ix := range c.temporary {
+		if ix.Overdue(now, counting) {
 			overdue = append(overdue, ix)
 		}
 	}
@@ -115,7 +113,7 @@ func (c *Catalog) Overdue(now clock.UnixMilli, counting bool) (overdue []*Index)
 
 // Disputed returns the temporary indexes that have been used since they were marked for expiry.
 func (c *Catalog) Disputed() (disputed []*Index) {
-	for _, ix := range c.indexes {
+	for _, ix := range c.temporary {
 		if ix.Usage.Expiry() == Disputed {
 			disputed = append(disputed, ix)
 		}
@@ -128,7 +126,7 @@ func (c *Catalog) Create(t *keyspace.Txn, def *schema.Schema) {
 	t.FlushJournal()
 	ix := c.service.newIndex(t.DB(), def)
 	ix.Usage.Uses.Store(1)
-	c.indexes = append(c.indexes, ix)
+	c.add(ix)
 	c.publish(t.Global())
 	if !def.Has(schema.SkipScan) {
 		ix.backfill.start(t, 0)
@@ -139,11 +137,13 @@ func (c *Catalog) Create(t *keyspace.Txn, def *schema.Schema) {
 func (c *Catalog) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, backfill bool) {
 	t.FlushJournal()
 	oldFields := len(ix.Schema().Fields)
+	c.replaceAliases(ix, ix.Schema().Aliases, def.Aliases)
 	c.service.Account(DefinitionBytes(def) - DefinitionBytes(ix.Schema()))
 	ix.Lock()
 	ix.SetSchema(def)
 	ix.Unlock()
 	ix.Usage.use(t.Now())
+	c.list(ix)
 	c.publish(t.Global())
 	if backfill {
 		ix.backfill.start(t, oldFields)
@@ -152,38 +152,109 @@ func (c *Catalog) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, backf
 
 // Drop removes an index. Its memory is freed in the background.
 func (c *Catalog) Drop(t *keyspace.Txn, ix *Index) {
-	c.dropIf(t.Global(), func(other *Index) bool { return other == ix })
+	c.drop(ix)
+	c.publish(t.Global())
 }
 
 func (c *Catalog) dropIf(g keyspace.Global, goes func(*Index) bool) {
-	for _, ix := range c.indexes {
+	for _, ix := range slices.Backward(c.indexes) { // dropping one moves only those after it
 		if goes(ix) {
-			c.service.background.discard(ix)
+			c.drop(ix)
 		}
 	}
-	c.indexes = slices.DeleteFunc(c.indexes, (*Index).Dropped)
 	c.publish(g)
 }
 
-// publish makes a changed catalog take effect.
-func (c *Catalog) publish(g keyspace.Global) {
-	c.names = make(map[name]*Index, len(c.indexes))
-	for _, ix := range c.indexes {
-		own := name{ix.db, ix.Schema().Name, false}
-		invariant.Assert(c.names[own] == nil && !ix.Dropped(), "the catalog has an index twice, or a dropped one")
-		c.names[own] = ix
-		for _, alias := range ix.Schema().Aliases {
-			c.names[name{ix.db, alias, true}] = ix
+// add adds an index whose name is not in use.
+func (c *Catalog) add(ix *Index) {
+	c.register(ix)
+	if ix.Schema().Has(schema.Temporary) {
+		c.temporary = append(c.temporary, ix)
+	}
+	c.list(ix)
+	c.service.background.note(ix)
+	c.listMu.Lock()
+	defer c.listMu.Unlock()
+	c.indexes = append(c.indexes, ix)
+}
+
+func (c *Catalog) drop(ix *Index) {
+	c.unregister(ix)
+	if ix.Schema().Has(schema.Temporary) {
+		c.temporary = without(c.temporary, ix)
+	}
+	c.listMu.Lock()
+	c.indexes = without(c.indexes, ix)
+	c.listMu.Unlock()
+	c.service.background.discard(ix)
+}
+
+// without removes ix from indexes. It searches from the end, where dropIf begins.
+func without(indexes []*Index, ix *Index) []*Index {
+	for i, other := range slices.Backward(indexes) {
+		if other == ix {
+			return slices.Delete(indexes, i, i+1)
 		}
 	}
+	panic("BUG: an index is missing from the catalog")
+}
 
-	c.list()
+// swap exchanges the indexes of two databases.
+func (c *Catalog) swap(a, b int) {
+	var moved []*Index
+	for _, ix := range slices.Backward(c.indexes) {
+		if ix.db == a || ix.db == b {
+			c.unregister(ix)
+			moved = append(moved, ix)
+		}
+	}
+	for _, ix := range slices.Backward(moved) {
+		ix.db = a + b - ix.db
+		c.register(ix)
+	}
+}
 
+// register makes the name, the aliases and the prefixes of ix lead to it.
+func (c *Catalog) register(ix *Index) {
+	own := name{ix.db, ix.Schema().Name, false}
+	invariant.Assert(c.names[own] == nil && !ix.Dropped(), "the catalog has an index twice, or a dropped one")
+	c.names[own] = ix
+	c.replaceAliases(ix, nil, ix.Schema().Aliases)
+	c.prefixes.add(ix)
+}
+
+func (c *Catalog) unregister(ix *Index) {
+	delete(c.names, name{ix.db, ix.Schema().Name, false})
+	c.replaceAliases(ix, ix.Schema().Aliases, nil)
+	c.prefixes.remove(ix)
+}
+
+// replaceAliases makes other aliases lead to ix. A command adds or removes only one, so it skips what both lists begin
+// and end with.
+func (c *Catalog) replaceAliases(ix *Index, before, after []string) {
+	for len(before) > 0 && len(after) > 0 && before[0] == after[0] {
+		before, after = before[1:], after[1:]
+	}
+	for len(before) > 0 && len(after) > 0 && before[len(before)-1] == after[len(after)-1] {
+		before, after = before[:len(before)-1], after[:len(after)-1]
+	}
+	for _, alias := range before {
+		if n := (name{ix.db, alias, true}); c.names[n] == ix { // a merged file may have given it to another index
+			delete(c.names, n)
+		}
+	}
+	for _, alias := range after {
+		c.names[name{ix.db, alias, true}] = ix
+	}
+}
+
+// publish has the keyspace report its changes, for as long as there is an index or a dictionary.
+func (c *Catalog) publish(g keyspace.Global) {
 	s := c.service
 	if len(c.indexes) == 0 && len(s.Dictionaries.byName) == 0 {
 		g.SetIndexer(nil)
 		return
 	}
-	g.SetIndexer(&indexer{service: s, prefixes: newPrefixTable(c.indexes)})
+	g.SetIndexer(&indexer{service: s, prefixes: &c.prefixes})
 	s.background.wake()
 }

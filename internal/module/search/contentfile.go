@@ -221,8 +221,8 @@ func (c *contentFile) install(loaded map[*Index]*index.Index) {
 		for ix, content := range loaded {
 			s.background.discard(s.wrap(ix.Index))
 			ix.Index = content
+			s.Catalog.list(ix)
 		}
-		s.Catalog.list()
 	})
 }
 

@@ -98,6 +98,18 @@ func (t *Cursors) remove(k *Cursor) {
 	t.count(k, -1)
 }
 
+// Len returns the number of idle cursors, without those that have lost their index.
+func (t *Cursors) Len() (n int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, k := range t.idle {
+		if !k.Index.Dropped() {
+			n++
+		}
+	}
+	return n
+}
+
 // Take removes a cursor of ix and returns it, or nil. The caller parks or closes it.
 func (t *Cursors) Take(ix *Index, id int64, now clock.UnixMilli) *Cursor {
 	t.mu.Lock()

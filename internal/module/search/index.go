@@ -25,7 +25,9 @@ type Index struct {
 
 	service   *Service
 	db        int
+	listing   Listing
 	dropped   atomic.Bool
+	noted     atomic.Bool   // the index is in background.noted
 	gaps      atomic.Uint64 // how often documents have been left out for lack of memory
 	backfill  backfill
 	deferred  deferred
@@ -75,6 +77,17 @@ func (ix *Index) DB() int { return ix.db }
 
 // Dropped reports whether the index is gone.
 func (ix *Index) Dropped() bool { return ix.dropped.Load() }
+
+// Overdue reports whether ix is temporary and has been idle for too long. It resets the idle time instead if counting
+// is false (a replica does not see its primary's queries) or if the index is disabled.
+func (ix *Index) Overdue(now clock.UnixMilli, counting bool) bool {
+	def := ix.Schema()
+	if !counting || ix.Health.Disabled() {
+		ix.Usage.UsedElsewhere(now)
+		return false
+	}
+	return def.Has(schema.Temporary) && now.MillisSince(max(ix.Usage.Last(), ix.Usage.elsewhere.Load())) > def.Idle
+}
 
 // Progress is the share of the keys that a running backfill has seen, or 1.
 func (ix *Index) Progress() float64 {

@@ -3,37 +3,59 @@ package search
 import (
 	"slices"
 
+	"sigrun/internal/ds/prefixlen"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
 
 // prefixTable finds the indexes that cover a key. That costs one look-up for each length that prefixes have.
 type prefixTable struct {
-	byPrefix map[string][]*Index
-	lengths  []int // ascending
+	byPrefix map[dbPrefix][]*Index
+	lengths  prefixlen.Set
 }
 
-func newPrefixTable(indexes []*Index) prefixTable {
-	t := prefixTable{byPrefix: map[string][]*Index{}}
+type dbPrefix struct {
+	db     int
+	prefix string
+}
+
+func newPrefixTable(indexes []*Index) (t prefixTable) {
 	for _, ix := range indexes {
-		for _, prefix := range ix.Schema().Prefixes {
-			t.byPrefix[prefix] = append(t.byPrefix[prefix], ix)
-			t.lengths = append(t.lengths, len(prefix))
-		}
+		t.add(ix)
 	}
-	slices.Sort(t.lengths)
-	t.lengths = slices.Compact(t.lengths)
 	return t
+}
+
+func (t *prefixTable) add(ix *Index) {
+	if t.byPrefix == nil {
+		t.byPrefix = map[dbPrefix][]*Index{}
+	}
+	for _, prefix := range ix.Schema().Prefixes {
+		p := dbPrefix{ix.db, prefix}
+		t.byPrefix[p] = append(t.byPrefix[p], ix)
+		t.lengths.Add(prefix)
+	}
+}
+
+func (t *prefixTable) remove(ix *Index) {
+	for _, prefix := range ix.Schema().Prefixes {
+		p := dbPrefix{ix.db, prefix}
+		t.byPrefix[p] = without(t.byPrefix[p], ix)
+		if len(t.byPrefix[p]) == 0 {
+			delete(t.byPrefix, p)
+		}
+		t.lengths.Remove(prefix)
+	}
 }
 
 // appendCovering appends the indexes that cover key, unless they are already in dst.
 func (t *prefixTable) appendCovering(dst []*Index, db int, key []byte) []*Index {
-	for _, n := range t.lengths {
+	for _, n := range t.lengths.Lengths() {
 		if n > len(key) {
 			break
 		}
-		for _, ix := range t.byPrefix[string(key[:n])] {
-			if ix.db == db && !slices.Contains(dst, ix) {
+		for _, ix := range t.byPrefix[dbPrefix{db, string(key[:n])}] {
+			if !slices.Contains(dst, ix) {
 				dst = append(dst, ix)
 			}
 		}
@@ -41,10 +63,10 @@ func (t *prefixTable) appendCovering(dst []*Index, db int, key []byte) []*Index 
 	return dst
 }
 
-// indexer is the keyspace.Indexer for one state of the catalog.
+// indexer is the keyspace.Indexer of a service.
 type indexer struct {
 	service  *Service
-	prefixes prefixTable
+	prefixes *prefixTable // of its catalog
 }
 
 // usualIndexes is the size of the stack buffers that list the indexes affected by a write.
@@ -77,6 +99,7 @@ func (x *indexer) Changed(changes keyspace.Changes) {
 		if !ix.Dropped() {
 			w.apply(ix, changes)
 		}
+		x.service.background.note(ix)
 		if ix.deferred.any() {
 			x.service.background.wake()
 		}
@@ -91,14 +114,4 @@ func (x *indexer) Flushed(g keyspace.Global, db int) {
 	x.service.Catalog.dropIf(g, func(ix *Index) bool { return all || ix.db == db })
 }
 
-func (x *indexer) Swapped(g keyspace.Global, a, b int) {
-	for _, ix := range x.service.Catalog.indexes {
-		switch ix.db {
-		case a:
-			ix.db = b
-		case b:
-			ix.db = a
-		}
-	}
-	x.service.Catalog.publish(g)
-}
+func (x *indexer) Swapped(_ keyspace.Global, a, b int) { x.service.Catalog.swap(a, b) }

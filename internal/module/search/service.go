@@ -86,7 +86,7 @@ func New(o Options) *Service {
 		o.Account = func(int64) {}
 	}
 	s := &Service{Options: o}
-	s.Catalog.service = s
+	s.Catalog.service, s.Catalog.names = s, map[name]*Index{}
 	s.Dictionaries.service = s
 	s.Cursors.service = s
 	s.LeftOut.logf = o.Logf

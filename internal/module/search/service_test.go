@@ -39,7 +39,7 @@ func newService(t *testing.T, fs vfs.FS, definitions ...string) *Service {
 	for i, line := range definitions {
 		def, err := schema.Parse(strconv.Itoa(i), bytes.Fields([]byte(line+" SCHEMA t TEXT")))
 		testkit.NoError(t, err)
-		s.Catalog.indexes = append(s.Catalog.indexes, s.newIndex(0, def))
+		s.Catalog.add(s.newIndex(0, def))
 	}
 	return s
 }

@@ -115,9 +115,8 @@ func (l *load) Install(g keyspace.Global, replace bool) {
 	}
 	s.Catalog.dropIf(g, func(*Index) bool { return replace })
 	for _, ix := range d.indexes(s) {
-		if n := (name{ix.db, ix.Schema().Name, false}); s.Catalog.names[n] == nil {
-			s.Catalog.names[n] = ix
-			s.Catalog.indexes = append(s.Catalog.indexes, ix)
+		if s.Catalog.Named(ix.db, []byte(ix.Schema().Name)) == nil {
+			s.Catalog.add(ix)
 		} else {
 			s.background.discard(ix)
 		}

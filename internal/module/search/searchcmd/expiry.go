@@ -1,9 +1,9 @@
 package searchcmd
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/exec"
@@ -24,7 +24,10 @@ type expirer struct {
 	settling   sync.Map    // the set of indexes that settleAll is working on
 }
 
-// cron drops one temporary index that has been idle for too long. A cluster node asks the other nodes first.
+// dropTime is about how long one call of cron goes on dropping indexes.
+const dropTime = 10 * time.Millisecond
+
+// cron drops temporary indexes that have been idle for too long. A cluster node asks the other nodes first.
 func (e *expirer) cron(b *exec.Background) {
 	if !e.svc.Used() {
 		return
@@ -32,25 +35,27 @@ func (e *expirer) cron(b *exec.Background) {
 	var overdue []*search.Index
 	inCluster := e.env.Fanout() != nil
 	b.Do(func(tx *keyspace.Txn) {
-		overdue = e.overdue(tx)
+		overdue = e.svc.Catalog.Overdue(tx.Now(), e.env.State()&keepsIndexes == 0)
 		if inCluster {
 			e.expireAll(overdue)
 			e.settleAll(e.svc.Catalog.Disputed())
 		}
 	})
-	if !inCluster && len(overdue) > 0 {
-		b.StopTheWorld(func(w *exec.World) { e.drop(w, overdue[0], search.Unmarked) })
+	if inCluster {
+		return
+	}
+	began := clock.Real.Mono()
+	for _, ix := range overdue {
+		b.StopTheWorld(func(w *exec.World) { e.drop(w, ix, search.Unmarked) })
+		if clock.Real.Mono().Sub(began) > dropTime {
+			return
+		}
 	}
 }
 
 // keepsIndexes are the conditions in which no temporary index expires.
 const keepsIndexes = state.Replica | state.Importing | state.Loading | state.Paused | state.WritesHeld |
 	state.Stopping | state.Debugging
-
-// overdue returns the temporary indexes whose time is over.
-func (e *expirer) overdue(tx *keyspace.Txn) []*search.Index {
-	return e.svc.Catalog.Overdue(tx.Now(), e.env.State()&keepsIndexes == 0)
-}
 
 // drop drops ix if its expiry is still at the given stage, and reports whether it did. A disputed index leaves its
 // documents behind. Any other must still be overdue.
@@ -68,7 +73,7 @@ func (e *expirer) drop(w *exec.World, ix *search.Index, stage search.Expiry) boo
 		e.env.Logf(logs.Warning, "The temporary search index %q was used while it expired on other nodes. "+
 			"Dropping it, but keeping its documents on this node", name)
 		argv = append(argv, []byte(keepDocuments))
-	case slices.Contains(e.overdue(w.Tx), ix):
+	case ix.Overdue(w.Tx.Now(), true):
 		e.env.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
 	default:
 		return false

@@ -200,10 +200,7 @@ func (f indexCommands) hidesSlots(t *keyspace.Txn) bool {
 }
 
 func (f indexCommands) cursorStats(ix *search.Index) pairs {
-	var all int64
-	for _, other := range f.svc.Catalog.All() {
-		all += other.Usage.Cursors.Load()
-	}
+	all := f.svc.Cursors.Len()
 	return pairs{
 		"global_idle", all,
 		"global_total", all,

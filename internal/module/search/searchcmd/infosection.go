@@ -96,7 +96,8 @@ func (w *infoWriter) fieldCounts(indexes []search.Listing, fields []*schema.Fiel
 	}
 }
 
-// appendInfo appends the lines of INFO search, which follow its first title. It needs no worker lock and takes no lock.
+// appendInfo appends the lines of INFO search, which follow its first title. It needs no worker lock, and locks no
+// index.
 func appendInfo(dst []byte, svc *search.Service) []byte {
 	indexes := svc.Catalog.List()
 	t := totalsOf(indexes)

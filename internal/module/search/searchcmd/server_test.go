@@ -188,6 +188,15 @@ func TestSearchForgetsExpiredValuesBeforeTheyAreDeleted(t *testing.T) {
 	c.await("FT.SEARCH i *", "*[:0]")
 }
 
+// At one index in each round of the housekeeper, these would take minutes.
+func TestTemporaryIndexesExpireTogether(t *testing.T) {
+	c := dialSearch(t, testkit.StartSigrun(t, searchArgs("--hz", "2")...))
+	for i := range 300 {
+		c.run("FT.CREATE i%d TEMPORARY 1 SCHEMA g TAG", i)
+	}
+	c.await("FT._LIST", "*[]")
+}
+
 func TestSearchPermissions(t *testing.T) {
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.run("FT.CREATE i PREFIX 2 a: b: SCHEMA g TAG; FT.ALIASADD alias i; HSET a:1 g x")
