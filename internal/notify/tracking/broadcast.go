@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/ds/prefixlen"
 	"sigrun/internal/net/resp"
 )
 
@@ -15,12 +16,19 @@ import (
 type prefixes struct {
 	mu      sync.RWMutex
 	byName  map[string]*prefix
-	lengths []int // the distinct prefix lengths, ascending
+	entries map[*Client]*entry
+	lengths prefixlen.Set // of the names in byName
 	count   atomic.Int64
 }
 
+// entry stands for a client in the lists of all its prefixes. It is nil once the client has left.
+type entry = atomic.Pointer[Client]
+
+// prefix is the clients that track one prefix. Readers keep its list after unlocking, so a removal needs a copy. To
+// share that cost, the entries of clients that have left stay until they are half of the list.
 type prefix struct {
-	clients []*Client // in order of arrival; copy-on-write
+	entries []*entry // in order of arrival
+	left    int      // how many of them are nil
 }
 
 // Prefixes is the number of different prefixes.
@@ -34,37 +42,64 @@ func (ps *prefixes) replace(a, b *Client) {
 	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	for _, name := range has {
+	e := ps.entries[a]
+	delete(ps.entries, a)
+	added, keepsAll := addedTo(had, has)
+	if e == nil || !keepsAll {
+		ps.leave(e, had)
+		e, added = new(entry), has
+	}
+	if len(has) > 0 {
+		e.Store(b)
+		ps.join(e, b, added)
+	}
+	ps.count.Store(int64(len(ps.byName)))
+}
+
+// addedTo compares two sorted lists. It returns the names that only after has, and whether after has all the others.
+func addedTo(before, after []string) (added []string, keepsAll bool) {
+	for _, name := range after {
+		if len(before) > 0 && before[0] == name {
+			before = before[1:]
+		} else {
+			added = append(added, name)
+		}
+	}
+	return added, len(before) == 0
+}
+
+// join adds e, the entry of c, to more prefixes.
+func (ps *prefixes) join(e *entry, c *Client, names []string) {
+	if ps.entries == nil {
+		ps.entries = map[*Client]*entry{}
+	}
+	ps.entries[c] = e
+	for _, name := range names {
 		p := ps.byName[name]
 		if p == nil {
 			p = &prefix{}
 			ps.byName[name] = p
+			ps.lengths.Add(name)
 		}
-		if i := slices.Index(p.clients, a); i >= 0 && a != nil {
-			p.clients = slices.Clone(p.clients)
-			p.clients[i] = b
-		} else {
-			p.clients = append(p.clients[:len(p.clients):len(p.clients)], b)
-		}
+		p.entries = append(p.entries, e)
 	}
-	for _, name := range had {
+}
+
+// leave ends e, and takes it out of all its prefixes. It is nil if there are none.
+func (ps *prefixes) leave(e *entry, names []string) {
+	for _, name := range names {
+		e.Store(nil)
 		p := ps.byName[name]
-		i := slices.Index(p.clients, a)
-		if i < 0 {
-			continue // b has replaced a above
-		}
-		p.clients = slices.Delete(slices.Clone(p.clients), i, i+1)
-		if len(p.clients) == 0 {
+		p.left++
+		switch {
+		case p.left == len(p.entries):
 			delete(ps.byName, name)
+			ps.lengths.Remove(name)
+		case 2*p.left >= len(p.entries):
+			hasLeft := func(e *entry) bool { return e.Load() == nil }
+			p.entries, p.left = slices.DeleteFunc(slices.Clone(p.entries), hasLeft), 0
 		}
 	}
-	ps.count.Store(int64(len(ps.byName)))
-	ps.lengths = ps.lengths[:0]
-	for name := range ps.byName {
-		ps.lengths = append(ps.lengths, len(name))
-	}
-	slices.Sort(ps.lengths)
-	ps.lengths = slices.Compact(ps.lengths)
 }
 
 func prefixesOf(c *Client) []string {
@@ -74,12 +109,12 @@ func prefixesOf(c *Client) []string {
 	return c.Prefixes
 }
 
-// clientsOf returns the clients that track a prefix. The caller must not change the list.
-func (ps *prefixes) clientsOf(name string) []*Client {
+// clientsOf returns the entries of the clients that track a prefix. The caller must not change the list.
+func (ps *prefixes) clientsOf(name string) []*entry {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
 	if p := ps.byName[name]; p != nil {
-		return p.clients
+		return p.entries
 	}
 	return nil
 }
@@ -104,7 +139,7 @@ func (ch *Changes) Note(t *Table, db int, key []byte, by uint64) {
 	ps := &t.prefixes
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
-	for _, n := range ps.lengths {
+	for _, n := range ps.lengths.Lengths() {
 		if n > len(key) {
 			return
 		}
@@ -135,7 +170,11 @@ func (ch *Changes) Tell(t *Table, send func(c *Client, keys []byte)) {
 		changed := ch.by[name]
 		keys := slices.SortedFunc(maps.Keys(changed), func(a, b dbKey) int { return strings.Compare(a.name, b.name) })
 		all = appendKeys(all[:0], keys, nil)
-		for _, c := range t.prefixes.clientsOf(name) {
+		for _, e := range t.prefixes.clientsOf(name) {
+			c := e.Load()
+			if c == nil {
+				continue
+			}
 			readable := c.Readable.Load()
 			readsAll := readable == nil || readable.All()
 			if readsAll && !c.Is(NoLoop) {
