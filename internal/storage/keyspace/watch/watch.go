@@ -53,7 +53,29 @@ func (w *Watcher) Uncount() {
 }
 
 // Table is the watched keys of one partition, whose lock guards it. The zero value is empty.
-type Table struct{ entries map[name][]*entry }
+type Table struct{ entries map[name]watches }
+
+// watches is the entries of one key.
+type watches struct {
+	all  []*entry
+	told int // the watchers of all[:told] know that the key has changed, so later changes skip them
+}
+
+func (ws *watches) swap(i, j int) {
+	ws.all[i], ws.all[j] = ws.all[j], ws.all[i]
+	ws.all[i].at, ws.all[j].at = i, j
+}
+
+func (ws *watches) remove(e *entry) {
+	invariant.Assert(ws.all[e.at] == e, "a watched key has lost its place")
+	if e.at < ws.told {
+		ws.told--
+		ws.swap(e.at, ws.told)
+	}
+	last := len(ws.all) - 1
+	ws.swap(e.at, last)
+	ws.all = slices.Delete(ws.all, last, last+1)
+}
 
 type name struct {
 	db  int
@@ -78,7 +100,8 @@ func (t *Table) Len() int { return len(t.entries) }
 // Add makes w watch key k of database db, unless it does already. now is the key's present state.
 func (t *Table) Add(w *Watcher, db int, k locking.Key, now State) {
 	id := name{db, string(k.B)}
-	list := t.entries[id]
+	ws := t.entries[id]
+	list := ws.all
 	// An earlier entry would be in both lists. Either may be huge, so search the shorter one.
 	shorter := list
 	if len(w.keys) < len(list) {
@@ -88,10 +111,10 @@ func (t *Table) Add(w *Watcher, db int, k locking.Key, now State) {
 		return
 	}
 	if t.entries == nil {
-		t.entries = map[name][]*entry{}
+		t.entries = map[name]watches{}
 	}
 	e := &entry{name: id, hash: k.Hash, watcher: w, table: t, at: len(list), expired: now == Expired}
-	t.entries[id] = append(list, e)
+	t.entries[id] = watches{append(list, e), ws.told}
 	w.keys = append(w.keys, e)
 	w.bytes += len(k.B)
 	if !slices.ContainsFunc(w.keys[:w.tables], func(e *entry) bool { return e.table == t }) {
@@ -102,7 +125,10 @@ func (t *Table) Add(w *Watcher, db int, k locking.Key, now State) {
 
 // Changed tells the watchers of a key that it changes. gone says that it is being deleted.
 func (t *Table) Changed(db int, key []byte, gone bool) {
-	for _, e := range t.entries[name{db, string(key)}] {
+	ws := t.entries[name{db, string(key)}]
+	untold := ws.all[ws.told:]
+	for i := range untold {
+		e := untold[i]
 		if gone && e.expired {
 			e.expired = false
 			continue
@@ -110,6 +136,11 @@ func (t *Table) Changed(db int, key []byte, gone bool) {
 		e.watcher.changed.Store(true)
 		e.watcher.byKey.Store(true)
 		e.watcher.Uncount()
+		ws.swap(e.at, ws.told)
+		ws.told++
+	}
+	if len(untold) > 0 {
+		t.entries[untold[0].name] = ws
 	}
 }
 
@@ -117,12 +148,12 @@ func (t *Table) Changed(db int, key []byte, gone bool) {
 // does to a key. As in Valkey, a key that the watcher has only known as absent has not changed unless it is Live
 // afterwards.
 func (t *Table) Replaced(affected func(db int) bool, states func(db int, k locking.Key) (before, after State)) {
-	for id, list := range t.entries {
+	for id, ws := range t.entries {
 		if !affected(id.db) {
 			continue
 		}
-		before, after := states(id.db, list[0].hashed())
-		for _, e := range list {
+		before, after := states(id.db, ws.all[0].hashed())
+		for _, e := range ws.all {
 			wasAbsent := before == Absent || e.expired
 			if wasAbsent && after != Live {
 				e.expired = after == Expired
@@ -136,11 +167,11 @@ func (t *Table) Replaced(affected func(db int) bool, states func(db int, k locki
 // Lost marks the watched keys for which isLost returns true as changed. It is for keys that another server may change
 // from now on.
 func (t *Table) Lost(isLost func(k locking.Key) bool) {
-	for _, list := range t.entries {
-		if !isLost(list[0].hashed()) {
+	for _, ws := range t.entries {
+		if !isLost(ws.all[0].hashed()) {
 			continue
 		}
-		for _, e := range list {
+		for _, e := range ws.all {
 			e.watcher.changed.Store(true)
 		}
 	}
@@ -186,17 +217,13 @@ func (w *Watcher) KeyHasChanged() bool { return w.byKey.Load() }
 // Unwatch ends all watches of w. The caller has locked the partitions of all its keys.
 func (w *Watcher) Unwatch() {
 	for _, e := range w.keys {
-		list := e.table.entries[e.name]
-		invariant.Assert(list[e.at] == e, "a watched key has lost its place")
-		last := len(list) - 1
-		if last == 0 {
+		ws := e.table.entries[e.name]
+		ws.remove(e)
+		if len(ws.all) == 0 {
 			delete(e.table.entries, e.name)
-			continue
+		} else {
+			e.table.entries[e.name] = ws
 		}
-		list[e.at] = list[last]
-		list[e.at].at = e.at
-		list[last] = nil
-		e.table.entries[e.name] = list[:last]
 	}
 	w.Uncount()
 	*w = Watcher{} // no writer can reach w any more

@@ -35,6 +35,28 @@ func TestReplacedDatabase(t *testing.T) {
 	}
 }
 
+func TestEachWatcherIsToldOnce(t *testing.T) {
+	var table Table
+	var w [4]Watcher
+	k := locking.Key{B: []byte("k")}
+	table.Add(&w[0], 0, k, Expired)
+	table.Add(&w[1], 0, k, Live)
+	table.Add(&w[2], 0, k, Live)
+	table.Changed(0, k.B, true)
+	if w[0].MayHaveChanged() || !w[1].MayHaveChanged() || !w[2].MayHaveChanged() {
+		t.Fatal("a deletion changes a key for those who have seen it alive, and only for them")
+	}
+	table.Add(&w[3], 0, k, Absent)
+	w[1].Unwatch()
+	w[2].changed.Store(false) // to see whether it is told again
+	table.Changed(0, k.B, false)
+	for i, want := range []bool{true, false, false, true} {
+		if w[i].MayHaveChanged() != want {
+			t.Errorf("watcher %d: told = %v, want %v", i, !want, want)
+		}
+	}
+}
+
 type always State
 
 func (s always) State(int, locking.Key) State { return State(s) }
