@@ -18,6 +18,7 @@ package waitlist
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -64,12 +65,25 @@ type queue struct {
 // queueHash leaves out the spare bits of a key's hash, which change when the process opens a slotted keyspace.
 func queueHash(hash uint64) uint64 { return hash >> dict.SpareBits }
 
+// bucket is the queues with one queueHash. That is mostly one name, which may be awaited in any number of databases.
+type bucket struct {
+	queues []*queue    // by database and name
+	needs  locking.Set // the union of queue.needs over current and former queues
+	moves  bool        // a current or former waiter has destinations
+}
+
+// find returns where the queue of k is, or would be.
+func (b *bucket) find(k ReadyKey) (i int, found bool) {
+	return slices.BinarySearchFunc(b.queues, k, func(q *queue, k ReadyKey) int {
+		return cmp.Or(cmp.Compare(q.key.DB, k.DB), bytes.Compare(q.key.B, k.B))
+	})
+}
+
 // queueOf returns the waiters of k, or nil. Its partition is locked.
 func (w *View) queueOf(k ReadyKey) *queue {
-	for _, q := range w.partitionOf(k.Hash)[queueHash(k.Hash)] {
-		if q.key.DB == k.DB && bytes.Equal(q.key.B, k.B) {
-			return q
-		}
+	b := w.partitionOf(k.Hash)[queueHash(k.Hash)]
+	if i, found := b.find(k); found {
+		return b.queues[i]
 	}
 	return nil
 }
@@ -114,7 +128,7 @@ func (q *queue) drop(s *queueNode) {
 // Lists is the queues of one keyspace.
 type Lists struct {
 	manager                  *locking.Manager
-	partitions               []map[uint64][]*queue // each partition's queues for all databases, keyed by queueHash
+	partitions               []map[uint64]bucket // each partition's queues for all databases, keyed by queueHash
 	waitingKeys, waitingGone atomic.Int64
 }
 
@@ -122,7 +136,7 @@ type Lists struct {
 func New(manager *locking.Manager, n int) *Lists {
 	l := &Lists{manager: manager}
 	for range n {
-		l.partitions = append(l.partitions, map[uint64][]*queue{})
+		l.partitions = append(l.partitions, map[uint64]bucket{})
 	}
 	return l
 }
@@ -149,7 +163,7 @@ func (l *Lists) NewView(locks *locking.Locks, classOf func(locking.Key) (class s
 }
 
 // partitionOf returns the queues in the partition of a hash.
-func (w *View) partitionOf(hash uint64) map[uint64][]*queue {
+func (w *View) partitionOf(hash uint64) map[uint64]bucket {
 	return w.lists.partitions[w.lists.manager.PartitionOf(hash)]
 }
 
@@ -162,16 +176,20 @@ func (w *View) Await(b *Waiter) {
 	needs.AddKeys(w.lists.manager, b.All)
 	for _, k := range b.Keys {
 		partition := w.partitionOf(k.Hash)
-		q := w.queueOf(ReadyKey{k, b.DB})
-		switch {
-		case q == nil:
+		in := partition[queueHash(k.Hash)]
+		i, found := in.find(ReadyKey{k, b.DB})
+		if !found {
 			k.B = bytes.Clone(k.B) // the queue may outlive b, and must not keep a large command in memory
-			q = &queue{key: ReadyKey{k, b.DB}}
-			partition[queueHash(k.Hash)] = append(partition[queueHash(k.Hash)], q)
+			in.queues = slices.Insert(in.queues, i, &queue{key: ReadyKey{k, b.DB}})
 			w.lists.waitingKeys.Add(1)
-		case q.last.waiter == b:
+		}
+		q := in.queues[i]
+		if found && q.last.waiter == b {
 			continue // the command names this key twice
 		}
+		in.needs.AddSet(needs)
+		in.moves = in.moves || len(b.destinations()) > 0
+		partition[queueHash(k.Hash)] = in
 		q.needs.AddSet(needs)
 		b.nodes = append(b.nodes, queueNode{waiter: b, queue: q})
 		q.push(&b.nodes[len(b.nodes)-1])
@@ -203,9 +221,12 @@ func (w *View) remove(q *queue) {
 	partition := w.partitionOf(q.key.Hash)
 	invariant.Assert(q.gone == 0 && q.moves == 0, "an empty queue still counts waiters")
 	hash := queueHash(q.key.Hash)
-	partition[hash] = slices.DeleteFunc(partition[hash], func(other *queue) bool { return other == q })
-	if len(partition[hash]) == 0 {
+	if in := partition[hash]; len(in.queues) == 1 {
 		delete(partition, hash)
+	} else {
+		i, _ := in.find(q.key)
+		in.queues = slices.Delete(in.queues, i, i+1)
+		partition[hash] = in
 	}
 	w.lists.waitingKeys.Add(-1)
 }
@@ -233,12 +254,12 @@ func (w *View) lacks(s locking.Set) []locking.Key {
 	return w.lacking
 }
 
-func (w *View) mayBeAwaited(k locking.Key) bool { return len(w.queuesInView(k)) > 0 }
+func (w *View) mayBeAwaited(k locking.Key) bool { return len(w.bucketInView(k).queues) > 0 }
 
-// queuesInView returns the queues with the hash of k, or none if its partition is not locked.
-func (w *View) queuesInView(k locking.Key) []*queue {
+// bucketInView returns the queues with the hash of k, or none if its partition is not locked.
+func (w *View) bucketInView(k locking.Key) bucket {
 	if !w.locks.Holds(w.lists.manager.PartitionOf(k.Hash)) {
-		return nil
+		return bucket{}
 	}
 	return w.partitionOf(k.Hash)[queueHash(k.Hash)]
 }
@@ -247,8 +268,12 @@ func (w *View) queuesInView(k locking.Key) []*queue {
 // may form a cycle, so followed records the queues already visited.
 func (w *View) addNeeds(needs *locking.Set, keys []locking.Key, followed map[*queue]bool) {
 	for _, k := range keys {
-		for _, q := range w.queuesInView(k) {
-			needs.AddSet(q.needs)
+		in := w.bucketInView(k)
+		needs.AddSet(in.needs)
+		if !in.moves {
+			continue
+		}
+		for _, q := range in.queues {
 			if q.moves == 0 || followed[q] {
 				continue
 			}
@@ -270,8 +295,8 @@ func (w *View) Changed(k ReadyKey) {
 // Replaced makes all awaited keys of the affected databases ready. The transaction has locked all partitions.
 func (w *View) Replaced(affected func(db int) bool) {
 	for _, partition := range w.lists.partitions {
-		for _, queues := range partition {
-			for _, q := range queues {
+		for _, in := range partition {
+			for _, q := range in.queues {
 				if affected(q.key.DB) {
 					w.noteReady(q)
 				}

@@ -44,3 +44,34 @@ func TestWriterFindsThePartitionsOfAChainOfWaiters(t *testing.T) {
 		t.Errorf("%d keys still have waiters", lists.Keys())
 	}
 }
+
+func TestOneNameInManyDatabases(t *testing.T) {
+	var manager locking.Manager
+	manager.Init(1, 0)
+	workerLock := manager.NewWorkerLock()
+	workerLock.Lock()
+	locks, lists := workerLock.NewLocks(), New(&manager, 1)
+	view := lists.NewView(&locks, func(locking.Key) (string, bool) { return "list", true })
+	locks.LockAll()
+	keys, waiters := []locking.Key{{B: []byte("b")}, {B: []byte("a")}}, make([]Waiter, 101) // the hashes collide
+	for i := range waiters {
+		waiters[i] = Waiter{Keys: keys, All: keys, DB: i * 37 % len(waiters), Class: "list"}
+		view.Await(&waiters[i])
+	}
+	for i := range waiters {
+		var found []*Waiter
+		for _, k := range keys {
+			view.EachWaiter(ReadyKey{k, waiters[i].DB}, func(b *Waiter) bool {
+				found = append(found, b)
+				return true
+			})
+		}
+		if len(found) != 2 || found[0] != &waiters[i] || found[1] != &waiters[i] {
+			t.Fatalf("database %d has %d waiters, want its own one for each key", waiters[i].DB, len(found))
+		}
+		view.Forget(&waiters[i])
+	}
+	if lists.Keys() != 0 {
+		t.Errorf("%d keys still have waiters", lists.Keys())
+	}
+}
