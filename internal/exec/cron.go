@@ -15,13 +15,14 @@ func (e *Engine) Cron(l *netio.Loop) {
 		w.checkWakeups()
 	}
 	w.messages.tracker.evict(cronEvictions)
+	w.limits.follow(l)
 	w.limits.cron()
 	w.blocked.serveExpiredOrEvicted()
 	w.messages.tracker.broadcast()
 	w.stats.CronRan(e.Clock.Mono().Sub(w.turn.began))
 	w.idle.crons++
 	w.publish()
-	rest := w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions
+	rest := w.idle.crons >= restAfter && (len(w.loopSessions().All) <= restSessions || w.limits.settled())
 	w.turn.workerLock.Unlock()
 	if rest {
 		l.Rest(restPeriod)
@@ -29,8 +30,8 @@ func (e *Engine) Cron(l *netio.Loop) {
 }
 
 // An idle loop "rests": it runs its cron only once per restPeriod. It starts to rest after restAfter idle crons, when
-// all averaged rates have reached zero. A loop with more than restSessions sessions never rests, because each cron
-// would have too many to check.
+// all averaged rates have reached zero. A loop with more than restSessions sessions rests only once they have
+// settled, because each cron would have too many to check.
 const (
 	restPeriod   = time.Second
 	restAfter    = 20
