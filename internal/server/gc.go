@@ -31,6 +31,7 @@ type collector struct {
 	userLimit int64         // GOMEMLIMIT, in bytes
 	calls     uint64        // commands executed at the last check
 	cycles    uint64        // collections at the last check
+	callsThen uint64        // commands executed when the latest collection was noticed
 	cycledAt  clock.Mono    // when the latest collection was noticed
 	live      int64         // live heap bytes after the latest collection
 	pause     time.Duration // delay from cycledAt to the next forced collection
@@ -72,7 +73,7 @@ func (c *collector) limitHeap(m stats.Memory) {
 
 // Pools and loops drop their buffers late, so one forced collection after a burst is not enough. But memory that
 // survives many collections is probably needed. So the pause between them doubles each time, and is reset when the live
-// heap grows.
+// heap grows. After the longest pause, only a command makes another one due.
 const (
 	firstPause = 200 * time.Millisecond
 	busyPause  = 5 * time.Second // the minimum pause while the server is busy
@@ -92,12 +93,13 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) b
 		c.pause = firstPause
 	}
 	if m.GCCycles != c.cycles {
-		c.cycles, c.cycledAt, c.live = m.GCCycles, now, m.Live
+		c.cycles, c.cycledAt, c.live, c.callsThen = m.GCCycles, now, m.Live, calls
 	}
 	// m.Other counts towards used_memory, where the buffers of a huge request should not linger.
 	worthwhile := m.Runtime >= largeGoSize || m.Other > 0 && !busy
 	tooSoon := now.Sub(c.cycledAt) < c.pause || busy && now.Sub(c.cycledAt) < busyPause
-	if !worthwhile || tooSoon {
+	isIdle := c.pause == lastPause && calls == c.callsThen
+	if !worthwhile || tooSoon || isIdle {
 		return false
 	}
 	c.pause = min(2*(now.Sub(c.cycledAt)), lastPause)

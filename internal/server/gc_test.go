@@ -60,7 +60,8 @@ func TestReleasesBackOff(t *testing.T) {
 	}{
 		{"a small heap", stats.Memory{Live: 2 << 20, Runtime: 10 << 20}, 0, 0},
 		{"after a burst", stats.Memory{Live: 9 << 20, Other: 5 << 20}, 0, 8},
-		{"the memory stays in use", stats.Memory{Live: 9 << 20, Other: 5 << 20}, 0, 1},
+		{"the server stays idle", stats.Memory{Live: 9 << 20, Other: 5 << 20}, 0, 0},
+		{"the memory stays in use", stats.Memory{Live: 9 << 20, Other: 5 << 20}, 1, 1},
 		{"a small burst in a busy server", stats.Memory{Live: 12 << 20, Other: 8 << 20}, 1000, 0},
 		{"a large one", stats.Memory{Live: 50 << 20, Runtime: 100 << 20}, 1000, 3},
 	} {
