@@ -287,10 +287,10 @@ func (s *Spec) NeedsValues(argv [][]byte) bool {
 }
 
 // NeedsAllWhenNested reports whether a transaction or a script must lock all partitions to run argv. This includes
-// pub/sub commands: no single partition protects the subscriptions, which must not change between PUBLISH counting its
-// receivers and the delivery.
+// the commands that read or change subscriptions, which no partition protects. Those that publish pin their channels.
 func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
-	return s.NeedsAllPartitions(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops|PubSub)
+	return s.NeedsAllPartitions(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops) ||
+		s.Is(PubSub) && !s.Is(MayReplicate)
 }
 
 // RunsScript reports whether s is EVAL, FCALL or one of their variants.

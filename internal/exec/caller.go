@@ -91,12 +91,14 @@ func SetProto(c *command.Ctx, proto int) {
 	SessionOf(c).Proto3, c.W.Proto3 = proto == 3, proto == 3
 }
 
-// ResetSession gives the session of a command the state of a new connection. No partition is
-// locked.
+// ResetSession gives the session of a command the state of a new connection.
 func ResetSession(c *command.Ctx) {
 	s, w := SessionOf(c), workerOf(c)
-	w.multi.reset(s)
 	w.stopMessages(s)
+	// Ending the watches locks partitions, so what protected the subscriptions has to go first.
+	w.messages.admitPins()
+	w.tx.Unlock()
+	w.multi.reset(s)
 	s.DB, s.Name = 0, ""
 	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch, false)
 	s.Set(session.ImportSource|session.Node|session.ReadOnly|session.Unlimited, false)
@@ -257,6 +259,9 @@ func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	}
 	if (e.cluster == nil || inGroup) && !admission.ExemptFromPause(e.State, channel) {
 		c.frame.ctx.Outcome.Published = c.frame.ctx.Replicated()
+	}
+	if c.worker.messages.pinning {
+		c.worker.messages.pin(channel)
 	}
 	return c.worker.messages.publisher.Publish(k, channel, message)
 }

@@ -78,8 +78,9 @@ type Persistence interface {
 type Scripts interface {
 	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
 	ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag
-	// RunsClosed reports whether the script that c runs needs only its declared keys.
-	RunsClosed(c *command.Ctx) bool
+	// RunsClosed reports whether the keys of a command line's script are known beforehand, and fills in scope. The line
+	// is that of the request c, or is queued in its transaction.
+	RunsClosed(c *command.Ctx, spec *command.Spec, argv [][]byte, scope *ScriptScope) bool
 }
 
 // Cluster connects the engine to the other nodes of a cluster.
@@ -121,6 +122,7 @@ type Engine struct {
 	CloseReaders func()
 
 	admission   admission.Services
+	pins        channelPins
 	cluster     Cluster // nil without cluster-enabled
 	loops       []*loop
 	workers     cowlist.List[*worker]         // all workers, with or without a loop
@@ -153,6 +155,7 @@ func NewEngine(o Options) *Engine {
 			Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays, Limiter: o.Limiter,
 		},
 		Durability: Durability{feed: o.Feed},
+		pins:       channelPins{byHash: map[uint64]int{}},
 	}
 	e.Sessions = session.Registry{
 		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),

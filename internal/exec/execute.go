@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 )
 
 // execute runs the admitted command in the frame: it locks the partitions, calls the handler, commits the effects,
@@ -36,13 +37,8 @@ func (w *worker) execute() error {
 		defer w.tx.End()
 	}
 	w.tx.Begin(mode)
-	if err := w.lockPartitions(c, s); err != nil {
+	if err := w.lock(c, s); err != nil {
 		return err
-	}
-	if w.tx.Tiered() || w.engine.Keyspace.Snapshotting() {
-		if err := w.prepareValues(c, s); err != nil {
-			return err
-		}
 	}
 	if s.Is(session.Retrying) {
 		prepareRetry(c, s.Wait)
@@ -50,6 +46,7 @@ func (w *worker) execute() error {
 	lockedAll := w.tx.Locks.All()
 	w.messages.beforeEffects()
 	w.runCommand(&w.frame)
+	w.messages.admitPins()
 	c.Resumed = nil
 	if c.Outcome.Starved && c.Spec.RunsScript() && (c.Outcome.Changes > 0 || c.Outcome.Published) {
 		w.takeBackScript(s)
@@ -111,6 +108,7 @@ const nanosPerDecodedByte = 2
 func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Duration, lockedAll bool) {
 	if lockedAll {
 		w.turn.loop.Exclusive.Add(int64(elapsed))
+		w.engine.Stats.Stops.Took(w.stopper, elapsed)
 	}
 	w.stats.ChargeSlot(w.admission.Slot, elapsed, 0, 0)
 	w.stats.Finished(c, s, elapsed)
@@ -143,26 +141,40 @@ func (w *worker) prepareValues(c *command.Ctx, s *session.Session) error {
 	return w.fetchCold(c, s)
 }
 
+// lock takes all that the command needs before its handler runs. If it returns an error, it holds nothing.
+func (w *worker) lock(c *command.Ctx, s *session.Session) error {
+	err := w.lockPartitions(c, s, c.Spec.NeedsAllPartitions(c.Argv))
+	if err == nil && (w.tx.Tiered() || w.engine.Keyspace.Snapshotting()) {
+		err = w.prepareValues(c, s)
+	}
+	if err == nil && changesSubscriptions(c.Spec) && !w.messages.keepOutPins(c, s) {
+		w.tx.Unlock()
+		err = w.lockPartitions(c, s, true)
+	}
+	return err
+}
+
 // lockPartitions locks the partitions that the command needs, if any, and then sets the time that the command sees as
-// now.
-func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
+// now. everywhere says that the command may need all of them.
+func (w *worker) lockPartitions(c *command.Ctx, s *session.Session, everywhere bool) error {
 	tx := w.tx
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
 	tx.Select(s.DB)
+	w.interpreter = 0
 	var stall event.Event
-	everywhere := c.Spec.NeedsAllPartitions(c.Argv)
 	runsMulti := s.Is(session.InMulti) && isExec(c.Spec)
 	switch {
 	case everywhere && c.Spec.Is(command.NoData):
 		// INFO and the like have to answer during a slow command, so they do without its partitions.
 		tx.Locks.Observe()
+		w.countStop(stats.Stopper{Cause: stats.StopByReport, Name: c.Spec.Name}, "")
 		w.admission.Recheck = true
 	case everywhere && c.Spec.Is(command.AllowBusy) && w.engine.State.Any(state.Busy):
 		// SCRIPT KILL and the like ask for all partitions only to wait until the running scripts end or become busy.
-	case everywhere && w.isClosedScript(c):
-		stall = w.turn.lockFor(command.Write, c.Keys)
+	case everywhere && c.Spec.RunsScript():
+		stall = w.lockScript(c)
 	case everywhere:
-		stall = w.turn.lockAll()
+		stall = w.stopWorld(stats.Stopper{Cause: stats.StopByCommand, Name: c.Spec.Name}, "")
 	case runsMulti:
 		stall = w.multi.lock(c, s)
 	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks each key itself
@@ -202,8 +214,16 @@ func (w *worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
 	return c.ReadsOptimistically() && s.Push.Listener == nil && w.turn.ticking && !w.turn.loop.Alone()
 }
 
-// isClosedScript reports whether c runs a script that needs only its declared keys.
-func (w *worker) isClosedScript(c *command.Ctx) bool {
-	scripts := w.engine.Scripts
-	return c.Spec.RunsScript() && scripts != nil && scripts.RunsClosed(c)
+// stopWorld locks all partitions for the running request, like turn.lockAll, and counts that.
+func (w *worker) stopWorld(who stats.Stopper, why string) event.Event {
+	stall := w.turn.lockAll()
+	if !stall.Exists() {
+		w.countStop(who, why)
+	}
+	return stall
+}
+
+func (w *worker) countStop(who stats.Stopper, why string) {
+	w.stopper = who
+	w.engine.Stats.Stops.Count(who, why)
 }

@@ -119,6 +119,7 @@ func (w *worker) handOver(global bool) {
 
 	w.loop.worker = w.loop.takeSpare(w)
 	w.loop.detached++
+	w.loop.interpreters |= w.interpreter
 	w.engine.Slow.Running.Add(1)
 	w.engine.Slow.HandOvers.Add(1)
 	net.HandOver(w.tick.detached)
@@ -132,6 +133,7 @@ func (w *worker) rejoin() {
 	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
 	w.longRead.end()
 	w.loop.detached--
+	w.loop.interpreters &^= w.interpreter
 	w.loop.rejoined.Fire()     // fire early, so a waiting read runs before this client's next one
 	w.turn.workerLock.Unlock() // the other worker needs the lock to finish its turn
 	ready := w.turn.loop.Rejoin(w.tick.detached)

@@ -44,7 +44,7 @@ func TestTrackersMove(t *testing.T) {
 			if name == "monitors" {
 				s.Monitor()
 			} else {
-				r.world().Track(s, tracking.Broadcast, []string{""}, nil)
+				r.world().worker.messages.tracker.enable(s, tracking.Broadcast, []string{""}, nil)
 			}
 		})
 	}

@@ -20,6 +20,8 @@ type loop struct {
 
 	detached int          // number of workers running a detached command
 	rejoined event.Signal // fires when a detached command ends
+	// interpreters has a bit for each of the loop's interpreters that a detached command may use.
+	interpreters uint8
 
 	stopPauseTimer func() // cancels the timer that ends CLIENT PAUSE; may be nil
 

@@ -24,6 +24,11 @@ type messages struct {
 	events    keyspaceEvents
 	monitor   monitorFeed
 	tracker   invalidator
+
+	// See messages_pins.go.
+	pinning      bool     // messages are postponed, and others may subscribe meanwhile
+	pinned       []uint64 // the hashes of the channels that the worker has pinned
+	keepsOutPins bool
 }
 
 // init sets up the mailbox and the senders for worker w.
@@ -38,6 +43,7 @@ func (p *messages) init(w *worker) {
 	p.events = keyspaceEvents{w: w, hub: all.Hub, inGroup: all.Config.InGroup()}
 	p.monitor = monitorFeed{w: w, hub: all.Hub}
 	p.tracker = invalidator{w: w, table: all.Tracking}
+	w.tx.Track(&p.tracker)
 }
 
 // beginTurn delivers what other loops have sent. Until endTurn, messages to the worker's
@@ -55,16 +61,21 @@ func (p *messages) beginTurn() {
 // sends it, so a message must not reach another loop or shard before its command's effects are in the feed.
 func (p *messages) beforeEffects() {
 	if locks := &p.w.tx.Locks; locks.Held() || p.w.effects.inGroup() {
-		p.publisher.Postpone(locks.All())
+		p.publisher.Postpone(true) // either the world is stopped, or each counted message pins its channel
+		p.pinning = !locks.All()
 	}
 }
 
 // sendEarly sends the messages that the running transaction or script has caused so far, except in a quorum group.
 func (p *messages) sendEarly() {
-	if p.publisher.Postponed() > 0 && !p.w.effects.inGroup() {
+	if p.postponedBytes() > 0 && !p.w.effects.inGroup() {
 		p.publisher.SendPostponed()
+		p.unpin()
 	}
 }
+
+// postponedBytes returns about how much memory sendEarly would free.
+func (p *messages) postponedBytes() int { return p.publisher.Postponed() + len(p.pinned)*pinBytes }
 
 // afterEffects sends the messages buffered since beforeEffects. It is called after a command commits, with its
 // partitions still locked. In a quorum group it drops the messages if there are changes that will never be in the feed.
@@ -72,6 +83,8 @@ func (p *messages) afterEffects() {
 	if p.publisher.EndPostponing() {
 		p.sendPostponed()
 	}
+	p.pinning = false
+	p.unpin()
 }
 
 func (p *messages) sendPostponed() {

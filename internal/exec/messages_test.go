@@ -22,8 +22,11 @@ func publish(r *workerRig, text string) {
 
 func track(r *workerRig, s *session.Session, mode tracking.Mode, target *session.Session) {
 	s.Proto3 = true
-	r.w.messages.tracker.enable(s, mode, nil, target)
-	r.w.messages.tracker.attach()
+	var to *tracking.Target
+	if target != nil {
+		to = target.TrackingTarget()
+	}
+	r.w.messages.tracker.enable(s, mode, nil, to)
 }
 
 func runWithMessages(r *workerRig, s *session.Session, lines ...string) {

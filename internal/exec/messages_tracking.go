@@ -25,7 +25,6 @@ type invalidator struct {
 	w     *worker
 	table *tracking.Table
 
-	attached    bool             // the worker's Txn reports its changes
 	withholding bool             // a blocked client is being served; hold its invalidations
 	withheld    [][]byte         // invalidations to send after the blocked client's reply
 	changes     tracking.Changes // the keys to broadcast at the end of this turn
@@ -48,16 +47,26 @@ var (
 	brokenRedirect         = pubsub.Heads{"", ">2\r\n$21\r\ntracking-redir-broken\r\n"}
 )
 
-// enable turns tracking on for s, or changes its mode. Invalidations go to target unless
-// that is nil. The caller has locked all partitions, and then calls attach on every worker.
-func (t *invalidator) enable(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
-	c := &tracking.Client{ID: s.ID, Owner: s.Listener(), Mode: mode, Prefixes: prefixes}
-	if target != nil {
-		if target.Push.Target == nil {
-			target.Push.Target = &tracking.Target{ID: target.ID, Owner: target.Listener()}
+// Track turns CLIENT TRACKING on for the session of a command, or changes its mode. Invalidations go to the session to,
+// unless that is nil. Track returns false if to has closed meanwhile. The command has the flag command.VisitsLoops.
+//
+// Nothing has to stop for this. A write that misses the new client has begun before it, and holds its partitions until
+// it ends, so the client reads its keys only afterwards.
+func Track(c *command.Ctx, mode tracking.Mode, prefixes []string, to *session.Session) bool {
+	var target *tracking.Target
+	if to != nil {
+		visit := func(_ session.View, to *session.Session) { target = to.TrackingTarget() }
+		VisitSessions(c, []*session.Session{to}, visit, func(bool) {})
+		if target == nil {
+			return false
 		}
-		c.Target = target.Push.Target
 	}
+	workerOf(c).messages.tracker.enable(SessionOf(c), mode, prefixes, target)
+	return true
+}
+
+func (t *invalidator) enable(s *session.Session, mode tracking.Mode, prefixes []string, target *tracking.Target) {
+	c := &tracking.Client{ID: s.ID, Owner: s.Listener(), Mode: mode, Prefixes: prefixes, Target: target}
 	c.Readable.Store(s.User().Readable())
 	t.table.Enable(c)
 	s.Push.Tracker = c
@@ -70,17 +79,6 @@ func (t *invalidator) applyACL(s *session.Session) {
 	before := c.Readable.Swap(now)
 	if !now.Includes(before) {
 		t.invalidateAll(c)
-	}
-}
-
-// attach makes the worker's Txn report changed keys to t if any client has tracking on, and stops the reports
-// otherwise.
-func (t *invalidator) attach() {
-	t.attached = t.table.Active()
-	if t.attached {
-		t.w.tx.Track(t)
-	} else {
-		t.w.tx.Track(nil)
 	}
 }
 
@@ -122,7 +120,7 @@ const (
 
 // beforeRequest keeps the tracking table within its limit.
 func (t *invalidator) beforeRequest() {
-	if t.attached {
+	if t.table.Active() {
 		t.evict(commandEvictions)
 		t.w.messages.mailbox.deliver()
 	}
@@ -143,6 +141,12 @@ func (t *invalidator) evict(n int) {
 
 // Changed implements keyspace.Tracker.
 func (t *invalidator) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
+	if t.table.Active() {
+		t.changed(tx, k, byCommand)
+	}
+}
+
+func (t *invalidator) changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
 	defer t.w.turn.resumeSection(t.w.turn.endSection())
 	by := uint64(0)
 	if byCommand && t.actor.client != nil && !t.actor.inScript { // NOLOOP does not cover scripts
@@ -177,6 +181,9 @@ func (t *invalidator) invalidate(key []byte, by *tracking.Client) {
 
 // Flushed implements keyspace.Tracker. It invalidates everything, in all databases.
 func (t *invalidator) Flushed(*keyspace.Txn) {
+	if !t.table.Active() {
+		return
+	}
 	defer t.w.turn.resumeSection(t.w.turn.endSection())
 	t.table.Flush()
 	all := t.table.Clients.All()

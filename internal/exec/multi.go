@@ -16,8 +16,8 @@ import (
 //
 // But all commands are known before the first one runs. So EXEC locks the partitions of all queued and watched keys,
 // and of those in its conditions, at once and in order. It then checks the watched keys and the conditions, runs the
-// commands, and appends their effects as one unit. Only a transaction that may reach keys it does not name locks all
-// partitions.
+// commands, and appends their effects as one unit. Only a transaction that may reach keys which are not known by then
+// locks all partitions.
 
 // multiExecutor runs the transactions of one worker's sessions.
 type multiExecutor struct {

@@ -10,43 +10,45 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 )
 
 // lock locks the partitions needed by c, the EXEC of s. If a slow command holds one, it returns an event that fires
 // when the caller should retry. It locks nothing if the transaction is sure to be aborted.
 func (x *multiExecutor) lock(c *command.Ctx, s *session.Session) event.Event {
-	tx, q := x.w.tx, s.Multi.Queue
+	q := s.Multi.Queue
 	if q.Aborted || hasMalformedConditions(c) {
 		return event.Event{}
 	}
-	if !q.AllPartitions {
-		var few [8]keyspace.Key
-		stall := x.w.turn.lockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
-		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
-			return stall
-		}
-		// Only the values tell whether further keys are involved, so that could not be known before locking.
-		tx.Unlock()
+	w, flags := x.w, q.Flags
+	if q.NeedsAll != nil {
+		return w.stopWorld(stats.Stopper{Cause: stats.StopByTransaction, Name: q.NeedsAll.Name}, "")
 	}
-	return x.w.turn.lockAll()
+	w.scope.reset()
+	if q.Scripts {
+		flags |= command.Write
+		isOpen := func(q session.Queued) bool { return q.Spec.RunsScript() && !w.isClosed(c, q.Spec, q.Argv) }
+		if slices.ContainsFunc(q.Commands, isOpen) {
+			return w.stopForScript()
+		}
+	}
+	var few [8]keyspace.Key
+	keys := append(append(x.appendKeys(few[:0], &s.Multi), c.Keys...), w.scope.keys...)
+	stall := w.turn.lockFor(flags, keys)
+	mayRename := flags&command.LinkedKeys != 0 || w.scope.Links
+	if stall.Exists() || !mayRename || !hidesLinks(q) && !w.anyLinks(keys) {
+		return stall
+	}
+	w.tx.Unlock()
+	return w.stopWorld(stats.Stopper{Cause: stats.StopByTransaction, Name: "rename"}, "")
 }
 
-// mayMeetLinks reports whether a transaction may use a value that links to other keys, as a time series can. If not,
-// commands such as RENAME need only the partitions of the queued keys, which the caller has locked.
-func (x *multiExecutor) mayMeetLinks(q *session.Queue) bool {
-	defer x.keys.Trim()
-	for _, c := range q.Commands {
-		// The payload of RESTORE is not decoded yet, and may hold a value that links to other keys.
-		if c.Spec.Restores() {
-			return true
-		}
-		for _, k := range x.keys.Find(c.Spec, c.Argv) {
-			if o, ok := x.w.tx.LookupRaw(k); ok && o.Class().LinksKeys {
-				return true
-			}
-		}
-	}
-	return q.Control // after a SELECT, the same names refer to unchecked keys
+// hidesLinks reports whether a transaction may meet a value that links to other keys, although none of its keys holds
+// one now. The payload of RESTORE is not decoded yet, and after a SELECT the same names refer to other keys.
+func hidesLinks(q *session.Queue) bool {
+	return slices.ContainsFunc(q.Commands, func(c session.Queued) bool {
+		return c.Spec.Restores() || c.Spec.Name == "select"
+	})
 }
 
 // appendKeys appends the queued and the watched keys.

@@ -94,5 +94,5 @@ func shareString(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
 // reply, put messages before it, yield in a script, or be aborted for lack of memory.
 func plainTransaction(s *session.Session) bool {
 	q := s.Multi.Queue
-	return q != nil && !q.Control && !q.AllPartitions && q.Flags&command.Write == 0
+	return q != nil && !q.Control && q.NeedsAll == nil && !q.Scripts && q.Flags&command.Write == 0
 }

@@ -128,7 +128,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	case starved && sc.starve():
 		return nil, budget.ErrMemory
 	}
-	if sc.w.messages.publisher.Postponed() >= maxPostponed {
+	if sc.w.messages.postponedBytes() >= maxPostponed {
 		sc.w.messages.sendEarly() // an endless script must not fill the memory with messages
 	}
 	return out.Buf, nil
@@ -301,7 +301,7 @@ func (sc *Script) End() {
 const errNotClosed = command.ReplyError("ERR Internal error: the script needs a key that it has not locked")
 
 // checkLocked returns an error unless the script has locked the partitions for the command c. The error means a bug in
-// package script/closed, which decides that a script needs only its declared keys.
+// package script/closed, which decides which keys a script needs.
 func checkLocked(c *command.Ctx) error {
 	locks := &c.Tx.Locks
 	if locks.All() || !c.Spec.NeedsAllWhenNested(c.Argv) && locks.HoldsAll(c.Keys) {

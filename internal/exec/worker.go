@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 )
 
 // worker executes commands for an event loop, a background service or a replay. It holds its own state for each stage
@@ -31,6 +32,11 @@ type worker struct {
 	multi   multiExecutor
 	script  Script
 	blocked blockedClients
+
+	// What the running request has locked.
+	scope       ScriptScope
+	interpreter uint8         // its bit of loop.interpreters, or 0 if it has no closed script
+	stopper     stats.Stopper // valid if it has stopped the world
 
 	acl      aclChecker
 	sampler  *keyspace.Evictor
@@ -61,7 +67,7 @@ func (w *worker) prepareTurn(l *netio.Loop) {
 	w.turn.begin(l)
 	w.admission.BeginTurn(w.turn.began, w.turn.next)
 	w.configure()
-	w.messages.tracker.attach()
+	w.interpreter = 0 // another worker of the loop may have taken it meanwhile
 }
 
 // configure reads the settings that commands obey. Each turn begins with it, and a command

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/notify/tracking"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -128,14 +127,6 @@ func (world *World) Pause(until clock.UnixMilli, all bool) {
 	}
 }
 
-// Track turns CLIENT TRACKING on for s, or changes its mode. Invalidations go to target, or to s if target is nil.
-func (world *World) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
-	world.worker.messages.tracker.enable(s, mode, prefixes, target)
-	for _, w := range world.worker.engine.workers.Load() {
-		w.messages.tracker.attach()
-	}
-}
-
 // MakeReplica marks s, whose command is running, as the connection of a replica. It gets no more replies or messages,
 // which would end up in the middle of the snapshot or the stream.
 func (world *World) MakeReplica(s *session.Session) {
@@ -148,6 +139,7 @@ func (world *World) MakeReplica(s *session.Session) {
 func (world *World) ResetStats() {
 	e := world.worker.engine
 	e.Stats.Reset()
+	e.Keyspace.Manager.Stops.Store(0)
 	for _, w := range e.workers.Load() {
 		w.turn.resetKeyStats()
 	}

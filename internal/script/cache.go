@@ -35,12 +35,13 @@ var bodySeed = maphash.MakeSeed()
 
 // script is a compiled script of EVAL.
 type script struct {
-	sha    digest
-	body   string
-	flags  flags
-	closed bool // the script provably touches only its KEYS
-	chunk  *lua.Chunk
-	fns    []lua.Value // closures by interpreter.index, created on first use
+	sha   digest
+	body  string
+	flags flags
+	name  string // sha in hexadecimal
+	plan  *closed.Plan
+	chunk *lua.Chunk
+	fns   []lua.Value // closures by interpreter.index, created on first use
 
 	loaded  atomic.Bool  // sent by SCRIPT LOAD, and so never evicted
 	lastUse atomic.Int64 // value of cache.clock at the last use
@@ -152,11 +153,7 @@ func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (s *script, err er
 	}
 	engine := exec.EngineOf(c)
 	if s == nil {
-		text := string(body)
-		if err := mayCompile(c, text); err != nil && !c.Replayed() {
-			return nil, compileError(err)
-		}
-		if s, err = e.compileScript(text, engine.Table); err != nil {
+		if s, err = e.compileFor(c, body); err != nil {
 			return nil, err
 		}
 	}
@@ -164,6 +161,15 @@ func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (s *script, err er
 	engine.Host.Scripts.Evicted.Add(e.cache.trim(min(cmp.Or(limit(c), maxRecentBytes), maxRecentBytes)))
 	e.count(c)
 	return s, nil
+}
+
+// compileFor compiles a script for the command c, if there is memory for that.
+func (e *Engine) compileFor(c *command.Ctx, body []byte) (*script, error) {
+	text := string(body)
+	if err := mayCompile(c, text); err != nil && !c.Replayed() {
+		return nil, compileError(err)
+	}
+	return e.compileScript(text, exec.EngineOf(c).Table)
 }
 
 func (e *Engine) compileScript(body string, table *command.Table) (*script, error) {
@@ -175,8 +181,8 @@ func (e *Engine) compileScript(body string, table *command.Table) (*script, erro
 	if err != nil {
 		return nil, compileError(err)
 	}
-	s := &script{sha: sha1.Sum([]byte(body)), body: body, flags: f, chunk: chunk, closed: closed.Script(code, table)}
-	s.fns = make([]lua.Value, len(e.all))
+	s := &script{sha: sha1.Sum([]byte(body)), body: body, flags: f, chunk: chunk, plan: closed.Script(code, table)}
+	s.name, s.fns = hex.EncodeToString(s.sha[:]), make([]lua.Value, len(e.all))
 	return s, nil
 }
 

@@ -2,7 +2,6 @@ package script
 
 import (
 	"crypto/sha1"
-	"encoding/hex"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -16,9 +15,11 @@ func (e *Engine) runEval(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s, err := e.find(c, c.Arg(1), true)
-	if err != nil {
-		return err
+	s, isPlanned := e.planned(c)
+	if !isPlanned {
+		if s, err = e.find(c, c.Arg(1), true); err != nil {
+			return err
+		}
 	}
 	return e.runScript(c, s, n)
 }
@@ -33,7 +34,10 @@ func (e *Engine) runEvalSHA(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s := e.cache.lookup(c.Arg(1))
+	s, isPlanned := e.planned(c)
+	if !isPlanned {
+		s = e.cache.lookup(c.Arg(1))
+	}
 	if s == nil {
 		return errNoScript
 	}
@@ -80,7 +84,7 @@ func (e *Engine) scriptLoad(c *command.Ctx) error {
 		return err
 	}
 	shareWithGroup(c)
-	c.W.BulkString(hex.EncodeToString(s.sha[:]))
+	c.W.BulkString(s.name)
 	return nil
 }
 

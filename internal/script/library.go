@@ -37,7 +37,7 @@ type function struct {
 	described   bool
 	flags       flags
 	flagNames   []string
-	closed      bool        // the function provably touches only its keys, and its library is immutable
+	plan        *closed.Plan
 	fn          lua.Value   // the callback passed to register_function
 	fns         []lua.Value // closures by interpreter.index; nil until the interpreter has run the library's code
 	library     *library
@@ -107,9 +107,12 @@ func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, ti
 	if err := e.common.runLibrary(run{c: c, loading: l}, st, timeout); err != nil {
 		return nil, err
 	}
-	isClosed := closed.Functions(source, exec.EngineOf(c).Table)
+	plans := closed.Functions(source, exec.EngineOf(c).Table)
 	for _, f := range l.functions {
-		f.closed = l.immutable && isClosed[f.name]
+		f.plan = plans[f.name]
+		if f.plan == nil || !l.immutable {
+			f.plan = planOfStateful
+		}
 		f.fns = make([]lua.Value, len(e.all))
 		f.fns[e.common.index] = f.fn
 	}
@@ -117,7 +120,8 @@ func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, ti
 }
 
 // instantiate creates this interpreter's closures for the functions of l, by running the library's code again. That is
-// safe because l has a closed function (see package closed), so its code reads no setting that could have changed.
+// safe because l has a function that can run closed (see package closed), so its code reads no setting that could have
+// changed.
 func (in *interpreter) instantiate(c *command.Ctx, st *lua.State, l *library) error {
 	again := &library{chunk: l.chunk}
 	if err := in.runLibrary(run{c: c, loading: again, silent: true}, st, noTimeout); err != nil {

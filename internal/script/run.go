@@ -25,7 +25,7 @@ const errLongReply = command.ReplyError("ERR The reply of the script is longer t
 type runner struct {
 	run         run
 	args        argBuffer
-	random      *num.Random  // state of math.random; shared by EVAL and functions, and survives flushes
+	random      *num.Random  // state of math.random; shared by all interpreters, and survives flushes
 	interrupter func() error // the method value rn.interrupt, cached to save an allocation per run
 	busy        *busyList
 
@@ -68,19 +68,19 @@ var (
 )
 
 // parseKeys parses and validates numkeys, which is argument 2. It returns bad if numkeys is not an integer.
-func parseKeys(c *command.Ctx, bad error) (n int, err error) {
-	a := c.Args(2)
-	v := a.Int()
-	if a.Err() != nil {
+func parseKeys(c *command.Ctx, bad error) (n int, err error) { return countKeys(c.Argv, bad) }
+
+func countKeys(argv [][]byte, bad error) (n int, err error) {
+	switch v, isInteger := num.ParseInt(argv[2]); {
+	case !isInteger:
 		return 0, bad
-	}
-	switch {
-	case v > int64(len(c.Argv)-3):
+	case v > int64(len(argv)-3):
 		return 0, command.ReplyError("ERR Number of keys can't be greater than number of args")
 	case v < 0:
 		return 0, command.ReplyError("ERR Number of keys can't be negative")
+	default:
+		return int(v), nil
 	}
-	return int(v), nil
 }
 
 // mayRun returns an error if a script with the flags f must not start now. readOnly is set for the _RO commands.

@@ -17,17 +17,16 @@
 //	api.go        what scripts call: the table redis, also called server
 //	convert.go    replies into values and values into replies
 //
-// A script is closed if package closed can prove that it touches only its KEYS. It then locks their partitions like any
-// command, and runs in an interpreter of its own event loop, in parallel with the scripts of other loops. Any other
-// script is open. An open script locks all partitions before it starts: if it locked them as it went, it would reach
-// keys that other clients have already seen at a later time. Open scripts run in one common interpreter, which holds
-// all state that carries over from one script to the next, such as the state of math.random.
+// A run of a script is closed if package closed can tell beforehand which keys it may touch. It then locks their
+// partitions like any command, and uses an interpreter of its own event loop, in parallel with the scripts of other
+// loops. Any other run is open. An open script locks all partitions before it starts: if it locked them as it went, it
+// would reach keys that other clients have already seen at a later time. Open scripts run in one common interpreter,
+// which holds the state that carries over from one script to the next, such as the settings of cjson.
 //
 // The interpreters share compiled code. The libraries change only while all partitions are locked.
 package script
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"sigrun/internal/base/num"
@@ -52,8 +51,8 @@ type Libraries interface {
 // Engine holds a server's scripts and functions.
 type Engine struct {
 	common *interpreter
-	loops  [][]*interpreter // the interpreters of each event loop
-	all    []*interpreter   // every interpreter, at its interpreter.index
+	all    []*interpreter // the common interpreter and then those of the loops, each at its interpreter.index
+	runs   []plannedRun   // by loop
 
 	cache     cache
 	registry  registry
@@ -68,15 +67,14 @@ type Engine struct {
 
 // New returns an Engine for a server with that many loops. It does not call libraries until a command runs.
 func New(loops int, libraries func() Libraries) *Engine {
-	e := &Engine{libraries: libraries}
-	for i := range 1 + loops*interpretersPerLoop {
-		in := &interpreter{index: i, runner: runner{random: num.NewRandom(), busy: &e.busy}}
+	e, random := &Engine{libraries: libraries, runs: make([]plannedRun, loops)}, num.NewRandom()
+	for i := range 1 + loops*exec.InterpretersPerLoop {
+		in := &interpreter{index: i, runner: runner{random: random, busy: &e.busy}}
 		in.interrupter = in.interrupt
 		in.eval.total, in.functions.total = &e.evalBytes, &e.functionBytes
 		e.all = append(e.all, in)
 	}
 	e.common = e.all[0]
-	e.loops = slices.Collect(slices.Chunk(e.all[1:], interpretersPerLoop))
 	e.registry.version = ^uint64(0)
 	return e
 }

@@ -15,7 +15,9 @@ import (
 )
 
 // scriptKinds has, for each kind of script, an expression for its key and the arguments that precede that key.
-var scriptKinds = map[string]struct{ key, numkeys string }{"closed": {"KEYS[1]", "1"}, "open": {"ARGV[1]", "0"}}
+var scriptKinds = map[string]struct{ key, numkeys string }{
+	"closed": {"KEYS[1]", "1"}, "computed": {"ARGV[1]..''", "0"}, "open": {"_G.ARGV[1]", "0"},
+}
 
 // evalLine returns the command line of a script of some kind. Its calls have no spaces, and name their key as K.
 func evalLine(kind, key string, calls ...string) string {
@@ -49,10 +51,11 @@ func TestScriptsAreCountedByWhatTheyLock(t *testing.T) {
 	c := startSlow(t, netio.DriverAuto, 2).look
 	c.MustDo("FUNCTION", "LOAD", "#!lua name=a\n"+
 		"redis.register_function('own', function(keys) return redis.call('INCR', keys[1]) end)\n"+
-		"redis.register_function('any', function(_, args) return redis.call('INCR', args[1]) end)")
+		"redis.register_function('any', function(_, args) return redis.call('INCR', args[1]:lower()) end)")
 	c.MustDo("FUNCTION", "LOAD", "#!lua name=b\nlocal n = 0 redis.register_function('count', function() n = n + 1 end)")
 	for _, test := range []struct{ line, kind string }{
 		{evalLine("closed", "k", "'incr',K"), "closed"},
+		{evalLine("computed", "k", "'incr',K"), "closed"},
 		{evalLine("open", "k", "'incr',K"), "open"},
 		{evalLine("closed", "k", "'incr',K", "'dbsize'"), "open"},
 		{"FCALL own 1 k", "closed"},
@@ -117,7 +120,7 @@ func TestScanNeedsOnlyThePartitionsThatItVisits(t *testing.T) {
 
 // A watchdog sends one kill when its own timeout passes, which may be before busy-reply-threshold.
 func TestEarlyKillWaitsUntilTheScriptIsBusy(t *testing.T) {
-	for _, key := range []string{"KEYS[1]", "'k'"} {
+	for _, key := range []string{"KEYS[1]", "_G.KEYS[1]"} {
 		r := startSlow(t, netio.DriverAuto, 1, "busy-reply-threshold", "1")
 		p := r.trap("smembers")
 		r.dial().Send("EVAL", "redis.call('smembers', "+key+") while true do end", "1", "k")
@@ -218,7 +221,7 @@ type overtakenScripts struct {
 	interfere func()
 }
 
-func (s overtakenScripts) RunsClosed(c *command.Ctx) bool {
+func (s overtakenScripts) RunsClosed(c *command.Ctx, _ *command.Spec, _ [][]byte, _ *exec.ScriptScope) bool {
 	c.Tx.Locks.WithoutWorkerLock(s.interfere)
 	return false
 }

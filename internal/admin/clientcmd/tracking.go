@@ -166,7 +166,9 @@ func track(c *command.Ctx) error {
 		}
 		a.prefixes = tracking.Merge(have, a.prefixes)
 	}
-	exec.WorldOf(c).Track(s, a.mode, a.prefixes, a.to)
+	if !exec.Track(c, a.mode, a.prefixes, a.to) {
+		return errNoTarget
+	}
 	c.W.OK()
 	return nil
 }

@@ -119,6 +119,7 @@ const (
 	loopCounts                        // fills in report.traffic
 	replication                       // fills in report.repl
 	totals                            // fills in report.totals
+	worldStops                        // fills in report.stops and report.stoppers
 )
 
 // choose selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.
@@ -239,7 +240,7 @@ var sections = []section{
 	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything,
-		needs: memoryUse | accounts | cpuTimes | keyCounts | replication | totals,
-		rows:  append(sigrunRows, accountRows()...), lines: purposes},
+		needs: memoryUse | accounts | cpuTimes | keyCounts | replication | totals | worldStops,
+		rows:  append(sigrunRows, accountRows()...), lines: func(r *report) { purposes(r); stops(r) }},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, sentinelOnly: true, rows: []row{versionRow}},
 }

@@ -46,6 +46,8 @@ type report struct {
 	totals         measure.Totals         // zero unless a chosen section needs it
 	commands       []measure.CommandTotal // by Spec.ID; empty unless a chosen section needs them
 	clients        clientSums
+	stops          [stats.StopCauses]int64
+	stoppers       []stats.StopCount // empty, like stops, unless a chosen section needs them
 	rdb            persist.Info
 	load           loadInfo
 	aof            aof.Info
@@ -138,6 +140,9 @@ func (r *report) observe(e *exec.Engine, in exec.Inspection, s Server) {
 	r.data.leftOut = s.Persist().Modules.LeftOut()
 	if r.chosen.need(totals) {
 		r.totals = e.Stats.Totals()
+	}
+	if r.chosen.need(worldStops) {
+		r.stops, r.stoppers = e.Stats.Stops.Read(e.Keyspace.Manager.Stops.Load())
 	}
 	if r.chosen.need(groupStatus) {
 		r.group, _ = s.Group().Status()

@@ -1,6 +1,7 @@
 package infocmd
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/telemetry/stats"
 )
 
 var versionRow = row{"sigrun_version", constant(version.Sigrun)}
@@ -108,5 +110,21 @@ func purposes(r *report) {
 	for p, name := range offheap.PurposeNames {
 		b := append(append(r.b, "sigrun_data_"...), name...)
 		r.b = append(appendField(b, "_bytes:", r.engine.Keyspace.UsedFor(offheap.Purpose(p))), crlf...)
+	}
+}
+
+// stops appends the number of stops of the world for each cause, and one line for each script or command behind them.
+func stops(r *report) {
+	for cause, n := range r.stops {
+		b := append(append(r.b, "sigrun_stops_by_"...), stats.StopCause(cause).String()...)
+		r.b = append(appendField(b, ":", n), crlf...)
+	}
+	for i, s := range r.stoppers {
+		b := appendField(r.b, "sigrun_stopper", int64(i))
+		b = fmt.Appendf(b, ":cause=%s,name=%s,stops=%d,usec=%d", s.Cause, s.Name, s.Count, s.Time.Microseconds())
+		if s.Why != "" {
+			b = append(append(b, ",why="...), s.Why...)
+		}
+		r.b = append(b, crlf...)
 	}
 }

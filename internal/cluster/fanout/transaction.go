@@ -46,7 +46,7 @@ type queuedQuery struct {
 func (s *Service) Exec(c *command.Ctx, local command.Handler) error {
 	from := exec.SessionOf(c)
 	queue := from.Multi.Queue
-	if queue == nil || !queue.AllPartitions || !c.Tx.Locks.All() || from.Is(replays|nodes) {
+	if queue == nil || queue.NeedsAll == nil || !c.Tx.Locks.All() || from.Is(replays|nodes) {
 		return local(c)
 	}
 	if r := roundOf(c); r != nil {

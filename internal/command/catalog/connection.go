@@ -216,7 +216,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|tracking", Arity: -3, Since: "6.0.0",
-				Flags: noScript | loading | stale | sentinel | allPartitions, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | visitsLoops, Categories: catConnection,
 				Summary:    "Turns invalidation messages for cached keys on or off.",
 				Complexity: "O(1), plus the cost of the options",
 				Syntax: "status:(ON | OFF) [REDIRECT=client-id:int] [PREFIX=prefix ... {repeat-token}] [BCAST] " +

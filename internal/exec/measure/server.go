@@ -25,6 +25,7 @@ type Server struct {
 	CommandLog stats.CommandLog
 	History    history.History
 	Traces     trace.Set
+	Stops      stats.Stops
 
 	recorders cowlist.List[*Recorder]
 	auditor   atomic.Pointer[auditor]

@@ -17,7 +17,7 @@ type Totals struct {
 
 // ScriptRuns counts the runs of scripts and functions by what they have locked.
 type ScriptRuns struct {
-	Closed uint64 // runs that locked only the partitions of their declared keys
+	Closed uint64 // runs that locked only the partitions of their keys
 	Open   uint64 // runs that locked all partitions
 }
 
@@ -120,6 +120,7 @@ func (m *Server) RecentCalls() (n uint64) {
 
 // Reset clears what CONFIG RESETSTAT clears. The caller has locked all partitions.
 func (m *Server) Reset() {
+	m.Stops.Reset()
 	if all := m.slots.Load(); all != nil {
 		clear(all[:])
 	}

@@ -54,6 +54,14 @@ func (s *Session) Listener() *pubsub.Client {
 	return s.Push.Listener
 }
 
+// TrackingTarget returns s as the receiver of other clients' invalidations.
+func (s *Session) TrackingTarget() *tracking.Target {
+	if s.Push.Target == nil {
+		s.Push.Target = &tracking.Target{ID: s.ID, Owner: s.Listener()}
+	}
+	return s.Push.Target
+}
+
 // Subscribe subscribes s to a topic. It copies name.
 func (s *Session) Subscribe(k pubsub.Kind, name []byte) {
 	s.Listener().Subscribe(k, name)

@@ -84,12 +84,12 @@ const (
 
 // Queue is the commands between MULTI and EXEC.
 type Queue struct {
-	Commands      []Queued
-	Flags         command.Flag // the flags that at least one of the commands has
-	AllPartitions bool         // one of the commands needs all partitions
-	LinkedKeys    bool         // a command needs all partitions if its value links to other keys
-	Control       bool         // a command is neither a read nor a write, like SELECT
-	Aborted       bool         // a command was refused, so EXEC will fail
+	Commands []Queued
+	Flags    command.Flag  // the flags that at least one of the commands has
+	NeedsAll *command.Spec // the last command other than a script that needs all partitions, or nil
+	Scripts  bool          // a command runs a script
+	Control  bool          // a command is neither a read nor a write, like SELECT
+	Aborted  bool          // a command was refused, so EXEC will fail
 
 	bytes, args int
 	longest     int              // the most bytes of one command
@@ -173,8 +173,11 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	q.args, q.longest = q.args+len(argv), max(q.longest, q.bytes-before)
 	q.Flags |= spec.Flags
 	q.Control = q.Control || !spec.Any(command.ReadOnly|command.Write)
-	q.AllPartitions = q.AllPartitions || spec.NeedsAllWhenNested(argv)
-	q.LinkedKeys = q.LinkedKeys || spec.Is(command.LinkedKeys)
+	if spec.RunsScript() {
+		q.Scripts = true
+	} else if spec.NeedsAllWhenNested(argv) {
+		q.NeedsAll = spec
+	}
 }
 
 // Abort drops the commands and makes EXEC fail. Call Abort or Recycle before discarding a Queue, to release its large

@@ -171,7 +171,9 @@ func (c client) do(commands string, texts ...string) client {
 // openScripts makes every script stop the world.
 type openScripts struct{ exec.Scripts }
 
-func (openScripts) RunsClosed(*command.Ctx) bool { return false }
+func (openScripts) RunsClosed(*command.Ctx, *command.Spec, [][]byte, *exec.ScriptScope) bool {
+	return false
+}
 
 type brokenAOF struct{ exec.Persistence }
 

@@ -13,11 +13,23 @@ const (
 	setting                    // depends on the server's configuration, so two loads of a library may differ
 	callCommand                // redis.call and redis.pcall
 	register                   // redis.register_function
+	generator                  // math.random and math.randomseed
+	toNumber
+	toString
+	floor
+	ceil
 	redisLibrary
 	mathLibrary
 	cjsonLibrary
 	tableLibrary
 )
+
+// operators has the builtins that a term may call, with one argument.
+var operators = map[builtin]operator{toNumber: opToNumber, toString: opToString, floor: opFloor, ceil: opCeil}
+
+// generatorKey stands for the state of math.random, which all scripts share. The scripts that use it take turns,
+// because they lock the partition of this key.
+const generatorKey = constant("math.random")
 
 // mustNotEscape reports whether b leads to commands, or to something forbidden.
 func (b builtin) mustNotEscape() bool {
@@ -29,15 +41,16 @@ func (b builtin) mustNotEscape() bool {
 var globals = map[string]builtin{
 	"redis": redisLibrary, "server": redisLibrary, "math": mathLibrary, "cjson": cjsonLibrary, "table": tableLibrary,
 	"pairs": iterator, "ipairs": iterator, "unpack": unpack, "pcall": pcall, "type": reader, "next": reader,
+	"tonumber": toNumber, "tostring": toString,
 
-	"ARGV": harmless, "_VERSION": harmless, "assert": harmless, "bit": harmless, "cmsgpack": harmless,
+	"_VERSION": harmless, "assert": harmless, "bit": harmless, "cmsgpack": harmless,
 	"coroutine": harmless, "error": harmless, "getmetatable": harmless, "os": harmless, "rawequal": harmless,
 	"rawget": harmless, "rawset": harmless, "select": harmless, "setmetatable": harmless, "string": harmless,
-	"struct": harmless, "tonumber": harmless, "tostring": harmless, "xpcall": harmless,
+	"struct": harmless, "xpcall": harmless,
 }
 
-// members classifies the library members that a closed script may use. It leaves out those that affect later scripts:
-// math.random, math.randomseed and the settings of cjson.
+// members classifies the library members that a closed script may use. It leaves out the settings of cjson, which
+// affect later scripts.
 var members = map[builtin]map[constant]builtin{
 	redisLibrary: {
 		"call": callCommand, "pcall": callCommand, "register_function": register,
@@ -51,8 +64,10 @@ var members = map[builtin]map[constant]builtin{
 		"VALKEY_VERSION_NUM": harmless,
 	},
 	mathLibrary: {
-		"abs": harmless, "acos": harmless, "asin": harmless, "atan": harmless, "atan2": harmless, "ceil": harmless,
-		"cos": harmless, "cosh": harmless, "deg": harmless, "exp": harmless, "floor": harmless, "fmod": harmless,
+		"random": generator, "randomseed": generator, "floor": floor, "ceil": ceil,
+
+		"abs": harmless, "acos": harmless, "asin": harmless, "atan": harmless, "atan2": harmless,
+		"cos": harmless, "cosh": harmless, "deg": harmless, "exp": harmless, "fmod": harmless,
 		"frexp": harmless, "huge": harmless, "ldexp": harmless, "log": harmless, "log10": harmless, "max": harmless,
 		"min": harmless, "mod": harmless, "modf": harmless, "pi": harmless, "pow": harmless, "rad": harmless,
 		"sin": harmless, "sinh": harmless, "sqrt": harmless, "tan": harmless, "tanh": harmless,
@@ -66,20 +81,23 @@ var members = map[builtin]map[constant]builtin{
 
 // mention notes that the code names b, and returns b.
 func (a *analysis) mention(b builtin) value {
-	if b == forbidden || b == setting && a.library != nil {
-		a.giveUp()
+	switch {
+	case b == forbidden || b == setting && a.library != nil:
+		a.giveUp("uses a global or a setting that may reach beyond the script")
+	case b == generator:
+		a.requireKey(generatorKey)
 	}
 	return b
 }
 
 // call notes a call, and returns what each of its results is.
 func (a *analysis) call(callee value, args list) value {
-	for callee == pcall {
-		// The first result of pcall is a boolean, so nothing holds for all its results.
-		callee, args = args.at(0), args.from(1)
-		if callee == unpack {
-			callee = reader
+	if callee == pcall {
+		for callee == pcall {
+			callee, args = args.at(0), args.from(1)
 		}
+		a.call(callee, args)
+		return nil // the first result is a boolean
 	}
 	if f, ok := callee.(*function); ok {
 		a.apply(f, args)
@@ -90,11 +108,15 @@ func (a *analysis) call(callee value, args list) value {
 	case callCommand:
 		a.command(args)
 	case unpack:
-		results = a.read(args.at(0))
+		results = a.read(args.at(0), anyIndex)
 		args = args.from(1)
 	case reader:
-		a.read(args.at(0))
+		a.read(args.at(0), anyIndex)
 		args = args.from(1)
+	case toNumber, toString, floor, ceil:
+		if len(args.fixed) == 1 && !args.variadic {
+			results = unary(operators[callee.(builtin)], args.fixed[0])
+		}
 	default:
 		a.escape(callee)
 	}

@@ -1,6 +1,6 @@
-// Package closed decides whether a script is closed: whether it provably touches no keys but those in KEYS, and leaves
-// nothing behind in its Lua state. A closed script needs only the partitions of its declared keys, and may run in any
-// state. Every other script is open. Calling a script open is always safe.
+// Package closed finds out before a script starts which keys it may touch. A run is closed if those keys are known, and
+// if it leaves nothing behind in its Lua state. It then needs only their partitions, and may use any state. Every other
+// run is open. Calling a run open is always safe.
 //
 // The analysis is an escape analysis in one pass over the syntax tree, whose depth the parser bounds. It gives each
 // expression an abstract value (values.go), and follows values through the locals that are never assigned after their
@@ -8,17 +8,19 @@
 // that the script does the worst with it. So a script is open if redis.call escapes, and KEYS can no longer be trusted
 // once it has escaped. Unknown values need no tracking, because they can only be what has escaped before.
 //
-// A function is visited once, where it is defined. The visit yields a summary: whether the function is open whatever
-// its arguments, and what it requires of each parameter. Each call applies the summary to its arguments. For example,
+// A function is visited once, where it is defined. The visit yields a summary (needs.go): the keys that the function
+// uses, and the conditions under which it is open, both as terms of its parameters (formula.go). Each call puts its
+// arguments into the summary. For example,
 //
-//	local function get(key) return redis.call('GET', key) end
+//	local function get(name) return redis.call('GET', KEYS[1] .. name) end
 //
-// requires a declared key, so get(KEYS[1]) is closed and get(ARGV[1]) is open. A script is treated as a function with
-// the parameter KEYS, just like the callback of a library.
+// makes get(ARGV[1]) need the key KEYS[1] .. ARGV[1], whereas get(redis.call('LPOP', KEYS[1])) is open. A script is
+// treated as a function with the parameters KEYS and ARGV, just like the callback of a library. Its summary is its Plan
+// (plan.go), whose terms are computed before each run. Most scripts use only KEYS, and leave nothing to compute.
 //
 // The proof relies on the host in three ways. The globals and their tables are read-only, and no function has had its
-// environment replaced. KEYS is a fresh table of strings without a metatable. And redis.call refuses nil arguments, so
-// an index outside KEYS reaches no key.
+// environment replaced. KEYS and ARGV are fresh tables of strings without a metatable. And redis.call takes only
+// strings and numbers, so an index outside KEYS reaches no key.
 package closed
 
 import (
@@ -26,34 +28,33 @@ import (
 	"sigrun/internal/script/lua/syntax"
 )
 
-// Script reports whether a script of EVAL is closed. source is its code without the "#!" line. A script with a syntax
-// error is open.
-func Script(source string, table *command.Table) bool {
+// Script returns the plan of a script of EVAL. source is its code without the "#!" line.
+func Script(source string, table *command.Table) *Plan {
 	tree, err := syntax.Parse(source, nil, "")
 	if err != nil {
-		return false
+		return Open("it has a syntax error")
 	}
-	a := analysis{table: table, locals: map[*syntax.Local]value{}, keys: &parameter{}}
+	a := analysis{table: table, locals: map[*syntax.Local]value{}, keys: &parameter{}, args: &parameter{}}
 	script := a.function(&tree.Function)
-	script.params = []*parameter{a.keys}
-	return script.closedAsEntryPoint()
+	script.params = []*parameter{a.keys, a.args}
+	return a.planOf(script)
 }
 
-// Functions reports which functions of a library are closed, by their registered names. A missing name is open. source
-// is the code without the "#!" line.
+// Functions returns the plans of a library's functions, by their registered names. A missing name is open. source is
+// the code without the "#!" line.
 //
-// The result holds only if the loaded library is immutable (lua.State.Immutable). If any function is closed, every load
-// of the library gives the same functions, and has no effect apart from calls of redis.log.
-func Functions(source string, table *command.Table) map[string]bool {
+// The result holds only if the loaded library is immutable (lua.State.Immutable). Unless it is empty, every load of the
+// library gives the same functions, and has no effect apart from calls of redis.log.
+func Functions(source string, table *command.Table) map[string]*Plan {
 	tree, err := syntax.Parse(source, nil, "")
 	if err != nil {
 		return nil
 	}
-	a := analysis{table: table, locals: map[*syntax.Local]value{}, library: &tree.Function, closed: map[string]bool{}}
-	if a.function(a.library).open {
+	a := analysis{table: table, locals: map[*syntax.Local]value{}, library: &tree.Function, plans: map[string]*Plan{}}
+	if a.function(a.library).any() {
 		return nil // any function may use what has escaped during the load
 	}
-	return a.closed
+	return a.plans
 }
 
 // analysis is the state of the pass over one script or library.
@@ -61,11 +62,14 @@ type analysis struct {
 	table   *command.Table
 	locals  map[*syntax.Local]value
 	current *function // the function being visited
+	when    value     // holds whenever that function gets to the code being visited; see both
+	line    int       // about where that code is
+	steps   int       // see spend
 
-	keys *parameter // the global KEYS; nil in a library
+	keys, args *parameter // the globals KEYS and ARGV; nil in a library
 
 	library *syntax.Function // the top level; nil in a script
-	closed  map[string]bool  // registered function name → whether it is closed
+	plans   map[string]*Plan // by registered name
 }
 
 // register visits a call of redis.register_function.
@@ -73,15 +77,15 @@ func (a *analysis) register(args []syntax.Expr) {
 	name, callback := a.registration(args)
 	text, isConstant := name.(constant)
 	if !isConstant || a.current.tree != a.library {
-		a.giveUp()
+		a.giveUp("registers a function")
 		return
 	}
-	fn, isKnown := callback.(*function)
-	closed := isKnown && fn.closedAsEntryPoint()
-	if earlier, ok := a.closed[string(text)]; ok { // already registered, as in another branch of an "if"
-		closed = closed && earlier
+	// A name may be registered already, as in another branch of an "if".
+	if fn, isKnown := callback.(*function); isKnown && a.plans[string(text)] == nil {
+		a.plans[string(text)] = a.planOf(fn)
+	} else {
+		a.plans[string(text)] = Open("its code is chosen when the library is loaded")
 	}
-	a.closed[string(text)] = closed
 }
 
 // registration evaluates the arguments of redis.register_function: a name and a callback, or one table.

@@ -1,7 +1,9 @@
 package closed
 
 import (
+	"bytes"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,23 +41,31 @@ const (
 		pcall(redis.call, 'get', KEYS[1]) pcall(function() redis.call('get', KEYS[1]) end)
 		if redis.replicate_commands then return cjson.encode(redis.REDIS_VERSION) end`
 	openScripts = `syntax error
-		redis.call('get', KEYS[1] .. ':x')
-		redis.call(ARGV[1], KEYS[1])
-		redis.call('object', ARGV[1], KEYS[1])
+		redis.call('get', redis.call('lpop', KEYS[1]))
+		redis.call('get', KEYS[1] .. ':' .. redis.call('incr', KEYS[2]))
+		redis.call('get', ARGV[#ARGV] .. ARGV[#KEYS])
+		redis.call('get', 1 + 1)
+		table.remove(ARGV, 1) redis.call('get', ARGV[1])
+		table.remove(ARGV, 1) if ARGV[1] == 'y' then redis.call('flushall') end
+		local key = KEYS[1] key = key .. ':x' redis.call('get', key)
+		redis.call(unpack(ARGV))
+		redis.call(redis.call('get', KEYS[1]), KEYS[1])
+		redis.call('key' .. 's', KEYS[1])
+		if ARGV[1] == 'x' then redis.call('flushall') end
+		if ARGV[1] == 'y' then return elseif tonumber(ARGV[2]) == 120 then redis.call('flushall') end
+		for _, arg in ipairs(ARGV) do if arg == 'never' then redis.call('flushall') end end
 		redis.call()
 		KEYS = ARGV
 		redis.call('select', 1)
 		redis.call('move', KEYS[1], 1)
 		redis.call('copy', KEYS[1], KEYS[2], 'db', 1)
-		redis.call('rename', KEYS[1], KEYS[2])
+		redis.call('restore', KEYS[1], 0, ARGV[1])
 		redis.call('sort_ro', KEYS[1], 'by', '*')
 		redis.call('migrate', 'host', 1, KEYS[1], 0, 0)
 		redis.call('scan', 0)
 		redis.call('randomkey')
 		redis.call('dbsize')
-		redis.call('publish', 'news', 1)
-		redis.call('spublish', KEYS[1], 1)
-		return math.random()
+		redis.call('pubsub', 'numsub', 'news')
 		local m = {math} m[1].randomseed(1)
 		cjson.encode_number_precision(3)
 		collectgarbage('setpause', 1)
@@ -63,13 +73,79 @@ const (
 		redis.register_function('f', function() end)`
 )
 
+// needsOf returns the further keys of a run with some fixed arguments, sorted and with spaces between them, or why it
+// is open.
+func needsOf(plan *Plan) (keys, why string) {
+	var run Run
+	why = plan.Resolve(&run, bytes.Fields([]byte("a b")), bytes.Fields([]byte("x 120 PUBLISH smove")))
+	if run.Links {
+		run.Keys = append(run.Keys, []byte("~links"))
+	}
+	slices.SortFunc(run.Keys, bytes.Compare)
+	return string(bytes.Join(slices.CompactFunc(run.Keys, bytes.Equal), []byte(" "))), why
+}
+
 func TestScript(t *testing.T) {
 	table := coreTable(t)
 	for want, scripts := range map[bool]string{true: closedScripts, false: openScripts} {
 		for source := range strings.Lines(scripts) {
-			if Script(source, table) != want {
-				t.Errorf("closed should be %v: %s", want, source)
+			if keys, why := needsOf(Script(source, table)); (why == "") != want || want && keys != "" {
+				t.Errorf("closed should be %v, got keys %q and %q: %s", want, keys, why, source)
 			}
+		}
+	}
+}
+
+func TestComputedKeys(t *testing.T) {
+	table := coreTable(t)
+	for source, want := range map[string]string{
+		"redis.call('incr', KEYS[1] .. ':' .. ARGV[1])":                       "a:x",
+		"redis.call('incr', KEYS[1] .. math.floor(ARGV[2] / 7))":              "a17",
+		"redis.call('incr', KEYS[1] .. tonumber(ARGV[2]) % 7 / 4)":            "a0.25",
+		"redis.call('get', tostring(ARGV[2] + 1)) redis.call('get', 'k')":     "121 k",
+		"redis.call('get', (ARGV[9] or 'default') .. tostring(ARGV[9]))":      "defaultnil",
+		"if ARGV[9] then redis.call('get', KEYS[1] .. ARGV[9]) end":           "",
+		"for _, k in ipairs(KEYS) do redis.call('get', k .. ':n') end":        "a:n b:n",
+		"redis.call('del', unpack(ARGV))":                                     "120 PUBLISH smove x",
+		"local function f(k) redis.call('get', k .. '!') end f(KEYS[2]) f(1)": "1! b!",
+		"local k = 'p' if math.pi then k = 'q' end redis.call('get', k)":      "p q",
+		"redis.call(ARGV[3], redis.call('get', KEYS[1]), 0)":                  "",
+		"redis.call('spublish', 'news', 1)":                                   "news",
+		"redis.call(ARGV[4], KEYS[1], ARGV[1], ARGV[2])":                      "x",
+		"redis.pcall(ARGV[1], 'no command')":                                  "",
+		"local function f(c, k) redis.call(c, k) end f('get', 'k')":           "k",
+		"if ARGV[1] == 'y' then redis.call('flushall') end":                   "",
+		"if ARGV[2] ~= 120 then return 1 else redis.call('flushall') end":     "",
+		"redis.call('rename', KEYS[1], KEYS[2])":                              "~links",
+		"return math.random()":                                                string(generatorKey),
+	} {
+		if keys, why := needsOf(Script(source, table)); keys != want || why != "" {
+			t.Errorf("%s: got %q and %q, want %q", source, keys, why, want)
+		}
+	}
+}
+
+func TestReasonNamesTheLine(t *testing.T) {
+	const get = "local function get(key)\n return redis.call('get', key)\n end\n"
+	table := coreTable(t)
+	for source, want := range map[string]string{
+		get + "get(get(KEYS[1]))":            "line 4 uses a key that does not follow from KEYS and ARGV",
+		get + "\nredis.call('client', 'id')": "line 5 calls CLIENT ID",
+		"\nreturn loadstring":                "line 2 uses a global or a setting that may reach beyond the script",
+	} {
+		if _, why := needsOf(Script(source, table)); why != want {
+			t.Errorf("%q: got %q, want %q", source, why, want)
+		}
+	}
+}
+
+func TestRunWithTooMuchToComputeIsOpen(t *testing.T) {
+	plan := Script("for i = 1, #ARGV do redis.call('get', 'k' .. ARGV[i]) end", coreTable(t))
+	for name, args := range map[string][][]byte{
+		"many": slices.Repeat([][]byte{{'x'}}, 300), "long": {make([]byte, maxText)},
+	} {
+		if why := plan.Resolve(new(Run), nil, args); why != whyTooMany {
+			t.Errorf("%s arguments: got %q", name, why)
 		}
 	}
 }
@@ -77,7 +153,7 @@ func TestScript(t *testing.T) {
 func TestFunctions(t *testing.T) {
 	const library = `local function get(key) return redis.call('get', key) end
 		local function good(keys) return get(keys[1]) end
-		local function bad(keys, args) return get(args[1]) end
+		local function bad(keys, args) return get(get(args[1])) end
 		local register = redis.register_function
 		register('good', good)
 		register('bad', bad)
@@ -86,9 +162,11 @@ func TestFunctions(t *testing.T) {
 	for more, want := range map[string]string{
 		"register{function_name = 'f', callback = good, flags = {'no-writes'}}": "good f",
 		"register('f', function(k, a) return good(k) end)":                      "good f",
-		"register('f', function(k, a) return good(a) end)":                      "good",
+		"register('f', function(k, a) return good(a) end)":                      "good f",
+		"register('f', function(k, a, more) return good(more) end)":             "good",
+		"local t = {function() get('k') end}":                                   "",
 		"register('f', function() return get(KEYS[1]) end)":                     "good",
-		"register('f', function() return math.random() end)":                    "good",
+		"register('f', function() return math.random() end)":                    "good f",
 		"register('f', get)": "good",
 		"if 1 then register('f', bad) else register('f', good) end":       "good",
 		"register{function_name = 'f', callback = good, CALLBACK = bad}":  "",
@@ -97,8 +175,12 @@ func TestFunctions(t *testing.T) {
 		"local version = redis.REDIS_VERSION":                             "",
 		"get = bad":                                                       "",
 	} {
-		got, wanted := Functions(library+more, table), map[string]bool{}
-		maps.DeleteFunc(got, func(_ string, closed bool) bool { return !closed })
+		got, wanted := map[string]bool{}, map[string]bool{}
+		for name, plan := range Functions(library+more, table) {
+			if _, why := needsOf(plan); why == "" {
+				got[name] = true
+			}
+		}
 		for name := range strings.FieldsSeq(want) {
 			wanted[name] = true
 		}
@@ -113,7 +195,16 @@ func TestLargeScript(t *testing.T) {
 	source := "local f = function(k) redis.call('get', k) end " +
 		strings.Repeat("local f = function(k) f(k) f(k) end ", 150) +
 		"f(KEYS[1" + strings.Repeat("+0", 9000) + "])"
-	if !Script(source, coreTable(t)) {
-		t.Error("the script is classified as open, want closed")
+	if _, why := needsOf(Script(source, coreTable(t))); why != "" {
+		t.Errorf("the script is open because %s", why)
+	}
+}
+
+// Each function here has twice the keys of the one before.
+func TestScriptWithTooManyKeysIsOpen(t *testing.T) {
+	source := "local f = function(k) redis.call('get', k) end " +
+		strings.Repeat("local f = function(k) f(k .. 'a') f(k .. 'b') end ", 20) + "f(KEYS[1])"
+	if _, why := needsOf(Script(source, coreTable(t))); why != "it is too large to analyze" {
+		t.Errorf("got %q", why)
 	}
 }

@@ -1,8 +1,10 @@
 package closed
 
 import (
+	"bytes"
 	"errors"
 	"regexp"
+	"slices"
 	"testing"
 
 	"sigrun/internal/base/rng"
@@ -32,6 +34,11 @@ var grammar = map[string][]string{
 		"$T[1] = $K", "rawset($T, 1, $K)", "table.insert($T, 1, $K)", "table.sort($T)", "trap[$T] = 1",
 		"setmetatable($T, {__index = evil})", "table.foreach({get = 'x'}, $C)", "table.foreach(ARGV, $F)",
 		"loadstring('redis.call([[get]], 1)')()", "coroutine.wrap($F)($K, $T, $C)",
+		"if $B then $S end", "if $B then $S elseif $B then $S else $S end", "if $B then $C('keys', '*') end",
+		"local function g(b) if b then $C('keys', '*') end end; g($B)", "local _, k = tostring($K); $S",
+		"local _, k = pcall(tostring, $K); $S", "local k = pcall(tostring, $K); $S", "table.remove($T, 1)",
+		"local function g(n, k) $C(n, k, k) end; g($M, $K)",
+		"local function g(n) local k = 'x'; k = $K; $C(n, k) end; g($M)",
 	},
 	// an expression with side effects
 	"$E": {
@@ -45,10 +52,21 @@ var grammar = map[string][]string{
 		"'smove', $K, $K, $K", "'zunion', $N, $K, 'x'", "'zunionstore', $K, $N, $K, unpack($T)", "'object', 'freq', $K",
 		"'xread', 'streams', $K, 0", "'georadius', $K, 0, 0, 1, 'm', 'store', $K", "'sort', $K, 'by', '*'",
 		"'keys', $K", "unpack({'get', $K})", "'g' .. 'et', $K", "'del', (function() return $K, $K end)()",
+		"$M, $K, $K", "$M, $K, $K", "'object', $M, $K",
+	},
+	// the name of a command
+	"$M": {"ARGV[4]", "ARGV[5]", "'get'", "'publish'", "$T[#$T]", "($B and 'keys' or 'del')", "$K"},
+	// a condition
+	"$B": {"$K == $K", "$K ~= $K", "$K", "not $K", "($B and $B)", "($B or $B)", "$X == $X", "$K == nil", "$E"},
+	// a number, or a text that may be one
+	"$X": {
+		"ARGV[3]", "7", "$K", "($X + $X)", "($X - $X)", "($X * $X)", "($X / $X)", "($X % $X)", "tonumber($X)",
+		"math.floor($X)", "math.ceil($X)", "tonumber($X, 16)", "(-$X)", "0", "1e15", "0.1",
 	},
 	"$N": {"1", "2", "'2'", "#$T", "1 + 1"},
 	"$K": {
 		"k", "$T[1]", "$T[1]", "$T[9]", "'x'", "($K)", "$K .. 'x'", "($K and $K)", "(unpack($T))", "#$T", "next($T)",
+		"$K .. $X", "$K .. $K", "($K or $K)", "tostring($B)", "tostring($X)", "ARGV[1]", "$T[#$T]", "$T['1']", "nil",
 	},
 	"$T": {
 		"t", "KEYS", "ARGV", "({$K})", "({$T})[1]", "($T or 1)", "(1 and $T)", "(select(2, ipairs($T)))", "assert($T)",
@@ -86,7 +104,8 @@ func expand(random *rng.Source, text string, depth int) string {
 type recorder struct {
 	table   *command.Table
 	state   *lua.State
-	strayed bool // a command needed more than the declared keys
+	run     Run
+	strayed bool // a command needed more than the declared keys and those of run
 }
 
 func newRecorder(t *testing.T) *recorder {
@@ -118,35 +137,40 @@ func (r *recorder) call(t *lua.Thread, args []lua.Value) []lua.Value {
 	r.strayed = r.strayed || spec.NeedsAllPartitions(argv)
 	keys, _ := spec.AppendKeys(argv, nil)
 	for _, key := range keys {
-		name := string(argv[key.Index])
-		r.strayed = r.strayed || name != "a" && name != "b"
+		isKey := func(name []byte) bool { return bytes.Equal(name, argv[key.Index]) }
+		r.strayed = r.strayed || !slices.ContainsFunc(declared, isKey) && !slices.ContainsFunc(r.run.Keys, isKey)
 	}
 	return reply
 }
 
+// KEYS and ARGV of each run.
+var declared, arguments = bytes.Fields([]byte("a b")), bytes.Fields([]byte("y z 0x1F.8 del keys"))
+
 func (r *recorder) strays(t *testing.T, source string) bool {
 	chunk, err := lua.Compile(source, "script")
 	testkit.NoError(t, err)
-	r.state.Globals().SetString("KEYS", r.state.NewList([][]byte{{'a'}, {'b'}}))
-	r.state.Globals().SetString("ARGV", r.state.NewList([][]byte{{'x'}, {'y'}, {'z'}}))
+	r.state.Globals().SetString("KEYS", r.state.NewList(declared))
+	r.state.Globals().SetString("ARGV", r.state.NewList(arguments))
 	r.strayed = false
 	_, _ = r.state.Run(chunk.Function()) // what it did before an error counts too
 	return r.strayed
 }
 
 // search generates scripts and runs those classified as closed, alone or as the callback of a library. It returns the
-// first one that uses an undeclared key, or "", and how many it has run.
+// first one that uses a key which its plan lacks, or "", and how many it has run.
 func search(t *testing.T, seed uint64, scripts int) (unsound string, ran int) {
 	random, r := rng.New(seed), newRecorder(t)
 	for range scripts {
 		source := expand(random, program, 5)
 		library := "redis.register_function('f', function(KEYS, ARGV) " + source + " end)"
-		if !Script(source, r.table) && !Functions(library, r.table)["f"] {
-			continue
-		}
-		ran++
-		if r.strays(t, source) {
-			return source, ran
+		for i, plan := range []*Plan{Script(source, r.table), Functions(library, r.table)["f"]} {
+			if plan == nil || plan.Resolve(&r.run, declared, arguments) != "" {
+				continue
+			}
+			ran += 1 - i
+			if r.strays(t, source) {
+				return source, ran
+			}
 		}
 	}
 	return "", ran
@@ -173,7 +197,7 @@ func TestSearchFindsBrokenRules(t *testing.T) {
 	testkit.Slow(t)
 	for name, wrong := range map[string]builtin{
 		"_G": harmless, "loadstring": harmless, "server": harmless, "rawset": reader, "setmetatable": reader,
-		"ipairs": reader, "assert": reader, "next": unpack,
+		"ipairs": reader, "assert": reader, "next": unpack, "tonumber": toString,
 	} {
 		right := globals[name]
 		globals[name] = wrong

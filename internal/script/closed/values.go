@@ -2,46 +2,55 @@ package closed
 
 import "sigrun/internal/script/lua/syntax"
 
-// value is what is known about the result of an expression: a constant, a builtin, a *parameter, an element, a
-// *variable or a *function. It is nil if nothing is known.
+// value is what is known about the result of an expression: a term (see formula.go), a builtin, a *variable or a
+// *function. It is nil if nothing is known.
 type value any
 
-// constant is a string, or a small integer in decimal.
+// constant is a string.
 type constant string
 
-// parameter stands for the argument of a function, and collects what the function does with it.
+// parameter stands for the argument of a function.
 type parameter struct {
-	mustBeKey  bool // the argument is used as a key
-	mustBeKeys bool // the argument's elements are used as keys
-	escapes    bool // the argument escapes, so a table may be modified
+	escapes bool // the argument escapes, so a table may be modified
 }
 
 // element is the result of indexing a parameter.
-type element struct{ of *parameter }
+type element struct {
+	of    *parameter
+	index int // from 1 on, or anyIndex
+}
+
+// anyIndex is an index that is not known. It may lie outside of the table.
+const anyIndex = 0
+
+// positive returns v if it is a positive integer, and otherwise 0.
+func positive(v value) int {
+	if s, ok := v.(scalar); ok && s.number > 0 && s.number == float64(int32(s.number)) {
+		return int(s.number)
+	}
+	return 0
+}
+
+// termOf returns v if it is a term, and otherwise nil.
+func termOf(v value) value {
+	if size, _ := measure(v); size > maxFormula {
+		return nil
+	}
+	return v
+}
 
 // variable is a local that its own function assigns to. All its values escape, but it can still serve as a key.
 type variable struct {
-	values    []value // all that it may hold; never a *variable
-	mustBeKey bool
+	values []value // all that it may hold; never a *variable
+	asKey  int     // a line in which it is used as a key, or 0
 }
 
 // function is the summary of a Lua function. It is complete once the body has been visited.
 type function struct {
+	needs
 	tree      *syntax.Function
 	params    []*parameter
 	variables []*variable
-	open      bool // the function is open regardless of its arguments
-}
-
-// closedAsEntryPoint reports whether f is closed if its first argument is KEYS and the others are unknown.
-func (f *function) closedAsEntryPoint() bool {
-	for i, p := range f.params {
-		holdsKeys := i == 0 && !p.escapes
-		if p.mustBeKey || p.mustBeKeys && !holdsKeys {
-			return false
-		}
-	}
-	return !f.open
 }
 
 // list is the values of a list of expressions.
@@ -65,8 +74,14 @@ func (l list) from(n int) list {
 	return l
 }
 
-// giveUp marks the current function as open: it may touch undeclared keys or leave state behind.
-func (a *analysis) giveUp() { a.current.open = true }
+// each returns the list of what f makes of each value.
+func (l list) each(f func(value) value) list {
+	mapped := list{make([]value, len(l.fixed)), l.variadic, f(l.rest)}
+	for i, v := range l.fixed {
+		mapped.fixed[i] = f(v)
+	}
+	return mapped
+}
 
 // escape notes that v goes where the analysis does not follow it.
 func (a *analysis) escape(v value) {
@@ -77,7 +92,7 @@ func (a *analysis) escape(v value) {
 		a.apply(v, list{variadic: true})
 	case builtin:
 		if v.mustNotEscape() {
-			a.giveUp()
+			a.giveUp("passes on a library or redis.call instead of calling it")
 		}
 	}
 }
@@ -89,45 +104,22 @@ func (a *analysis) escapeAll(l list) {
 	}
 }
 
-// read notes that v is indexed or iterated, and returns what its elements are.
-func (a *analysis) read(v value) value {
+// read notes that v is indexed or iterated, and returns what its element at an index is.
+func (a *analysis) read(v value, index int) value {
 	if p, ok := v.(*parameter); ok {
-		return element{p}
+		return element{p, index}
 	}
 	a.escape(v)
 	return nil
 }
 
-// requireKey notes that the current function is closed only if v is a declared key or nil.
-func (a *analysis) requireKey(v value) {
-	switch v := v.(type) {
-	case *parameter:
-		v.mustBeKey = true
-	case *variable:
-		v.mustBeKey = true
-	case element:
-		v.of.mustBeKeys = true
-	default:
-		a.giveUp()
-	}
-}
-
 // apply notes a call of f.
 func (a *analysis) apply(f *function, args list) {
-	if f.open {
-		a.giveUp()
-	}
+	a.inherit(f, args)
 	for i, p := range f.params {
-		arg := args.at(i)
-		elements := a.read(arg) // a summary says nothing about functions and builtins as arguments, so they escape
-		if p.mustBeKey {
-			a.requireKey(arg)
-		}
-		if p.mustBeKeys {
-			a.requireKey(elements)
-		}
+		a.read(args.at(i), anyIndex) // a summary says nothing about functions and builtins as arguments, so they escape
 		if p.escapes {
-			a.escape(arg)
+			a.escape(args.at(i))
 		}
 	}
 	a.escapeAll(args.from(len(f.params)))

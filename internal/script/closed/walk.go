@@ -2,15 +2,15 @@ package closed
 
 import (
 	"slices"
-	"strconv"
+	"strings"
 
 	"sigrun/internal/script/lua/syntax"
 )
 
 // function visits the body of a function and returns its summary.
 func (a *analysis) function(tree *syntax.Function) *function {
-	f, outer := &function{tree: tree}, a.current
-	a.current = f
+	f, outer, when := &function{tree: tree}, a.current, a.when
+	a.current, a.when = f, nil
 	for _, local := range tree.Params {
 		p := &parameter{}
 		f.params = append(f.params, p)
@@ -18,13 +18,14 @@ func (a *analysis) function(tree *syntax.Function) *function {
 	}
 	a.block(tree.Body)
 	for _, v := range f.variables { // only now are all their values and uses known
-		if v.mustBeKey {
+		if v.asKey > 0 {
+			a.line = v.asKey
 			for _, held := range v.values {
 				a.requireKey(held)
 			}
 		}
 	}
-	a.current = outer
+	a.current, a.when = outer, when
 	return f
 }
 
@@ -79,11 +80,7 @@ func (a *analysis) statement(s syntax.Stmt) {
 	case *syntax.DoStmt:
 		a.block(s.Body)
 	case *syntax.IfStmt:
-		a.use(s.Conds...)
-		for _, body := range s.Bodies {
-			a.block(body)
-		}
-		a.block(s.Else)
+		a.branches(s)
 	case *syntax.WhileStmt:
 		a.use(s.Cond)
 		a.block(s.Body)
@@ -103,8 +100,23 @@ func (a *analysis) statement(s syntax.Stmt) {
 		a.use(s.Values...)
 	case *syntax.BreakStmt:
 	default:
-		a.giveUp()
+		a.giveUp(whySyntax)
 	}
+}
+
+const whySyntax = "has code that the analysis does not know"
+
+// branches visits each block of an "if" under the conditions that lead to it.
+func (a *analysis) branches(s *syntax.IfStmt) {
+	outer := a.when
+	for i, body := range s.Bodies {
+		condition, before := a.operand(s.Conds[i]), a.when
+		a.when = both(before, condition)
+		a.block(body)
+		a.when = both(before, unary(opNot, condition))
+	}
+	a.block(s.Else)
+	a.when = outer
 }
 
 func (a *analysis) assign(s *syntax.AssignStmt) {
@@ -117,7 +129,8 @@ func (a *analysis) assign(s *syntax.AssignStmt) {
 		case *syntax.IndexExpr:
 			a.use(target.Object, target.Key)
 		case *syntax.GlobalExpr:
-			a.giveUp()
+			a.line = target.Line
+			a.giveUp("assigns to a global")
 		}
 	}
 }
@@ -132,8 +145,9 @@ func (a *analysis) iterate(exprs []syntax.Expr) value {
 	}
 	callee, args := a.eval(call.Func), a.list(call.Args)
 	if callee == iterator {
-		return a.read(args.at(0))
+		return a.read(args.at(0), anyIndex)
 	}
+	a.line = call.Line
 	a.call(callee, args)
 	return nil
 }
@@ -141,8 +155,15 @@ func (a *analysis) iterate(exprs []syntax.Expr) value {
 // use visits expressions whose values escape.
 func (a *analysis) use(exprs ...syntax.Expr) {
 	for _, e := range exprs {
-		a.escape(a.eval(e))
+		a.operand(e)
 	}
+}
+
+// operand visits an expression whose value escapes, if only to a metamethod, and returns the value.
+func (a *analysis) operand(e syntax.Expr) value {
+	v := a.eval(e)
+	a.escape(v)
+	return v
 }
 
 func (a *analysis) list(exprs []syntax.Expr) list {
@@ -151,9 +172,12 @@ func (a *analysis) list(exprs []syntax.Expr) list {
 		values[i] = a.eval(e)
 	}
 	if last := len(exprs) - 1; last >= 0 {
+		_, isSingle := values[last].(formula)
 		switch exprs[last].(type) {
 		case *syntax.CallExpr, *syntax.MethodExpr, *syntax.VarargExpr:
-			return list{fixed: values[:last], variadic: true, rest: values[last]}
+			if !isSingle {
+				return list{fixed: values[:last], variadic: true, rest: values[last]}
+			}
 		}
 	}
 	return list{fixed: values}
@@ -169,48 +193,65 @@ func (a *analysis) eval(e syntax.Expr) value {
 	case *syntax.UpvalueExpr:
 		return a.locals[a.current.tree.Upvalues[e.Index].Local]
 	case *syntax.GlobalExpr:
-		if e.Name == "KEYS" && a.keys != nil {
-			return a.keys
-		}
-		return a.mention(globals[e.Name])
+		return a.global(e)
 	case *syntax.ParenExpr:
 		return a.eval(e.X)
 	case *syntax.FunctionExpr:
 		return a.function(e.Func)
 	case *syntax.IndexExpr:
-		return a.index(a.eval(e.Object), a.eval(e.Key))
+		object, key := a.eval(e.Object), a.eval(e.Key)
+		a.line = e.Line
+		return a.index(object, key)
 	case *syntax.CallExpr:
 		callee := a.eval(e.Func)
-		if callee != register {
-			return a.call(callee, a.list(e.Args))
+		if callee == register {
+			a.register(e.Args)
+			return nil
 		}
-		a.register(e.Args)
-	default:
-		a.operands(e)
+		args := a.list(e.Args)
+		a.line = e.Line
+		return a.call(callee, args)
 	}
-	return nil
+	return a.operation(e)
 }
 
-// operands visits the parts of an expression whose result is unknown. Most escape, if only to a metamethod.
-func (a *analysis) operands(e syntax.Expr) {
+func (a *analysis) global(e *syntax.GlobalExpr) value {
+	a.line = e.Line
+	switch {
+	case e.Name == "KEYS" && a.keys != nil:
+		return a.keys
+	case e.Name == "ARGV" && a.args != nil:
+		return a.args
+	}
+	return a.mention(globals[e.Name])
+}
+
+// operation visits the parts of an expression that is neither a name nor a call.
+func (a *analysis) operation(e syntax.Expr) (result value) {
 	switch e := e.(type) {
 	case *syntax.LenExpr:
-		a.read(a.eval(e.X))
+		a.read(a.eval(e.X), anyIndex)
 	case *syntax.MethodExpr:
 		a.use(e.Object)
 		a.use(e.Args...)
 	case *syntax.BinaryExpr:
-		a.use(e.X, e.Y)
+		x, y := a.operand(e.X), a.operand(e.Y)
+		if strings.IndexByte("+-*/%=!", e.Op) >= 0 {
+			return compute(operator(e.Op), x, y)
+		}
 	case *syntax.AndExpr:
-		a.use(e.X, e.Y)
+		return compute(opAnd, a.operand(e.X), a.operand(e.Y))
 	case *syntax.OrExpr:
-		a.use(e.X, e.Y)
+		return compute(opOr, a.operand(e.X), a.operand(e.Y))
 	case *syntax.NotExpr:
-		a.use(e.X)
+		return unary(opNot, a.operand(e.X))
 	case *syntax.NegExpr:
 		a.use(e.X)
 	case *syntax.ConcatExpr:
-		a.use(e.Parts...)
+		result = a.operand(e.Parts[0])
+		for _, part := range e.Parts[1:] {
+			result = compute(opConcat, result, a.operand(part))
+		}
 	case *syntax.TableExpr:
 		for _, item := range e.Items {
 			if item.Key != nil {
@@ -220,8 +261,9 @@ func (a *analysis) operands(e syntax.Expr) {
 		}
 	case *syntax.VarargExpr, syntax.ArgExpr:
 	default:
-		a.giveUp()
+		a.giveUp(whySyntax)
 	}
+	return result
 }
 
 func (a *analysis) index(object, key value) value {
@@ -230,7 +272,7 @@ func (a *analysis) index(object, key value) value {
 		return a.mention(members[library][name])
 	}
 	a.escape(key) // an __index function may receive the key
-	return a.read(object)
+	return a.read(object, positive(key))
 }
 
 // maxConstant is the longest string that is followed, in bytes. It bounds the cost of each use of a constant.
@@ -239,13 +281,14 @@ const maxConstant = 256
 func constantOf(e syntax.ConstExpr) value {
 	switch v := e.Value.(type) {
 	case string:
-		if len(v) <= maxConstant {
-			return constant(v)
+		if len(v) > maxConstant {
+			return nil
 		}
+		return constant(v)
 	case float64:
-		if v > 0 && v == float64(int32(v)) {
-			return constant(strconv.Itoa(int(v)))
-		}
+		return ofNumber(v).scalar
+	case bool:
+		return ofBool(v).scalar
 	}
-	return nil
+	return scalar{kind: kindNil}
 }

@@ -108,7 +108,8 @@ func (f *frame) rawSet(tb *Table, k, v Value, s *site) {
 
 var arithEvents = map[byte]string{'+': "__add", '-': "__sub", '*': "__mul", '/': "__div", '%': "__mod", '^': "__pow"}
 
-func arith(op byte, a, b float64) float64 {
+// Arith applies one of the operators + - * / % ^ to two numbers.
+func Arith(op byte, a, b float64) float64 {
 	if op == '^' {
 		return num.Pow(a, b)
 	}
@@ -123,7 +124,7 @@ func (f *frame) arithSlow(op byte, a, b Value, sa, sb *site) Value {
 	x, ok := a.ToNumber()
 	if ok {
 		if y, ok := b.ToNumber(); ok {
-			return Number(arith(op, x, y))
+			return Number(Arith(op, x, y))
 		}
 	}
 	event := arithEvents[op]

@@ -74,7 +74,7 @@ type Txn struct {
 	restoredAge        adaptive.Age // see Restore
 	result             Result
 	observer           Observer
-	tracker            Tracker                                // nil while no client caches keys
+	tracker            Tracker                                // may be nil
 	audit              func(db int, key []byte, changed bool) // see Audit
 	db                 int                                    // the selected database
 	staged             *column                                // the selected database of a Staging, if db is stagedDB

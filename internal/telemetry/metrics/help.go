@@ -38,7 +38,11 @@ var help = map[string]string{
 	"redis_slowlog_length":                         "Entries in the slow log.",
 	"redis_start_time_seconds":                     "Unix time at which the server started.",
 	"redis_tls_certificate_info":                   "Always 1; the labels give a certificate's serial number.",
-	"redis_up":                                     "Always 1: the server answered.",
+
+	"sigrun_stopper_seconds_total": "Time for which a script or a command has stopped all other cores.",
+	"sigrun_stopper_stops_total":   "How often a script or a command has stopped all other cores.",
+
+	"redis_up": "Always 1: the server answered.",
 
 	"sigrun_quorum_commit_duration_seconds":  "Commit latency of write batches while this member was the leader.",
 	"sigrun_quorum_has_leader":               "1 while this member knows a leader.",

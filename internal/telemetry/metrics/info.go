@@ -79,8 +79,14 @@ func (p *page) cluster(name, value string) {
 	}
 }
 
-// own adds a gauge for a numeric field of INFO sigrun.
+// own adds the metrics for a field of INFO sigrun. Most numeric fields become a gauge of the same name.
 func (p *page) own(name, value string) {
+	if strings.HasPrefix(name, "sigrun_stopper") {
+		who := labels("cause", part(value, "cause"), "name", part(value, "name"))
+		p.add("sigrun_stopper_stops_total", counter, who, number(part(value, "stops")))
+		p.add("sigrun_stopper_seconds_total", counter, who, number(part(value, "usec"))/1e6)
+		return
+	}
 	if v, ok := valueOf(value); ok {
 		p.described(name, "From the field "+name+" of INFO sigrun.", gauge, v)
 	}

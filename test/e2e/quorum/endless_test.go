@@ -14,7 +14,7 @@ const (
 	soonBusy = "busy-reply-threshold 10"
 	// spoil changes an acknowledged key and fills a list, with nothing but its KEYS. So it may run in parallel.
 	spoil     = "redis.call('SET', KEYS[1], 'half', 'PX', 1) redis.call('RPUSH', KEYS[2], 'half') "
-	spoilOpen = spoil + "redis.call('PUBLISH', 'news', 'half') "
+	spoilOpen = spoil + "_G.redis.call('PUBLISH', 'news', 'half') "
 	spin      = "while true do end"
 )
 
@@ -49,6 +49,11 @@ func TestKilledScriptHasNoEffect(t *testing.T) {
 	}{
 		"open":   {"SCRIPT", byScript, [][]string{evalOnKeys(spoilOpen + spin)}},
 		"closed": {"SCRIPT", byScript, [][]string{evalOnKeys(spoil + spin)}},
+		"closed, with a message": {"SCRIPT", byScript,
+			[][]string{evalOnKeys(spoil + "redis.call('PUBLISH', 'news', 'half') " + spin)}},
+		"closed transaction": {"SCRIPT", "-EXECABORT Transaction discarded because of: ERR Script killed", [][]string{
+			{"MULTI"}, {"SET", "before", "1"}, evalOnKeys(spoil + spin), {"SET", "after", "1"}, {"EXEC"},
+		}},
 		"pcall": {"SCRIPT", byScript, [][]string{evalOnKeys(spoilOpen +
 			"while true do pcall(function() for i = 1, 1e5 do end redis.pcall('INCR', 'n') end) end")}},
 		"only a message": {"SCRIPT", byScript, [][]string{evalOnKeys("redis.call('PUBLISH', 'news', 'half') " + spin)}},

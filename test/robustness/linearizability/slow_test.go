@@ -28,7 +28,7 @@ var slowGroups = kind{model: groupModel, work: (*client).slowCalls, after: (*cli
 func (c *client) slowCalls() {
 	c.timed("SET", c.dawdleKey(), strings.Repeat("x", dawdleBytes))
 	kinds := []func(){
-		c.closedScript, c.openScript,
+		c.closedScript, c.computingScript, c.openScript, c.queuedScript,
 		c.slowTransaction, c.pipeline, c.pipeline, c.readAll, c.setAll, c.transaction, c.transfer,
 	}
 	for range slowOps {
@@ -48,30 +48,52 @@ func (c *client) slowTransaction() {
 	c.bookAll([]action{first, second}, slices.Delete(answer.Elems, 1, 2), sent, answered)
 }
 
-func (c *client) closedScript() { c.script(true) }
-func (c *client) openScript()   { c.script(false) }
+// Each kind of script has its own way to name a key.
+func (c *client) closedScript()    { c.script("KEYS[%d]", true) }
+func (c *client) computingScript() { c.script("ARGV[%d] .. ''", false) }
+func (c *client) openScript()      { c.script("_G.ARGV[%d]", false) }
 
-// script runs two actions, with a pause between them. A script that declares its keys is still open if it
-// renames or copies one.
-func (c *client) script(declares bool) {
+// script runs two actions, with a pause between them.
+func (c *client) script(key string, declares bool) {
 	all := []action{c.random(), c.random()}
+	answer, sent, answered := c.timed(c.evalLine(all, key, declares)...)
+	c.bookAll(all, answer.Elems, sent, answered)
+}
+
+// queuedScript is a transaction of an action and a script.
+func (c *client) queuedScript() {
+	all := []action{c.random(), c.random(), c.random()}
+	c.timed("MULTI")
+	c.timed(all[0].command()...)
+	c.timed(c.evalLine(all[1:], "KEYS[%d]", true)...)
+	answer, sent, answered := c.timed("EXEC")
+	c.bookAll(all, append(answer.Elems[:1:1], answer.Elems[1].Elems...), sent, answered)
+}
+
+// evalLine returns an EVAL of two actions. key is the format of the expression for the key at an index. The script is
+// open in any case if it copies a key.
+func (c *client) evalLine(two []action, key string, declares bool) []string {
 	var calls, keys []string
-	for _, a := range all {
-		args := a.command()
-		for i, arg := range args {
-			args[i] = strconv.Quote(arg)
-			if declares && strings.HasPrefix(arg, "group:") {
-				keys = append(keys, arg)
-				args[i] = fmt.Sprintf("KEYS[%d]", len(keys))
+	seconds := []string{"0", "0.0001", "0.005"}[c.pick(3)] // the last is well beyond the time for a preemption
+	args := []string{seconds}
+	for _, a := range two {
+		words := a.command()
+		for i, word := range words {
+			switch {
+			case !strings.HasPrefix(word, "group:"):
+				words[i] = strconv.Quote(word)
+			case declares:
+				keys = append(keys, word)
+				words[i] = fmt.Sprintf(key, len(keys))
+			default:
+				args = append(args, word)
+				words[i] = fmt.Sprintf(key, len(args))
 			}
 		}
-		calls = append(calls, "redis.pcall("+strings.Join(args, ", ")+")")
+		calls = append(calls, "redis.pcall("+strings.Join(words, ", ")+")")
 	}
 	text := fmt.Sprintf("local first = %s %s return {first, %s}", calls[0], dawdle, calls[1])
-	seconds := []string{"0", "0.0001", "0.005"}[c.pick(3)] // the last is well beyond the time for a preemption
-	line := append([]string{"EVAL", text, strconv.Itoa(len(keys))}, keys...)
-	answer, sent, answered := c.timed(append(line, seconds)...)
-	c.bookAll(all, answer.Elems, sent, answered)
+	return slices.Concat([]string{"EVAL", text, strconv.Itoa(len(keys))}, keys, args)
 }
 
 func (c *client) bookAll(all []action, answers []testkit.Reply, sent, answered int64) {

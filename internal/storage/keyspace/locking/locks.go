@@ -227,6 +227,7 @@ func (l *Locks) Observe() {
 	}
 	l.releaseWorkerLock()
 	lockAll(mgr.loops)
+	mgr.Stops.Add(1)
 	l.mode, l.observed = onlyWorkerLocks, nil
 	// If the loops are resumed, the global transaction holds the other worker locks, and cannot end while we hold those
 	// of the loops.

@@ -18,6 +18,8 @@ type Manager struct {
 	LoopsResumed func(bool)
 	// Aging keeps slow commands from starving the transactions that wait for them.
 	Aging thread.Aging
+	// Stops counts how often all worker locks have been taken.
+	Stops atomic.Int64
 
 	// global is held by the running global transaction, and while a worker lock is added or dropped.
 	global        paddedMutex
@@ -195,6 +197,7 @@ func (mgr *Manager) tryStopWorld() event.Event {
 		lockAll(mgr.loops)
 		lockAll(mgr.others.Load())
 		if !slices.ContainsFunc(mgr.detachedLocks.Load(), mgr.isNotTaken) {
+			mgr.Stops.Add(1)
 			return event.Event{}
 		}
 		// An owner has detached meanwhile. It needs its worker lock before it can give up its detached lock.

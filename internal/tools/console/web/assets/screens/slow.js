@@ -201,6 +201,40 @@ const latencyEvents = async (view) =>
     ['None. The server records latency events only if ', topicLink(view, 'latency-monitor-threshold'), ' is set.'],
   );
 
+const stopCauses = {
+  script: 'scripts',
+  transaction: 'transactions',
+  command: 'single commands',
+  report: 'reports such as INFO',
+  server: "the server's own work",
+};
+
+async function stops(view) {
+  const info = parts(await view.call('INFO', 'sigrun'), '\r\n', ':');
+  const stoppers = Object.keys(info)
+    .filter((name) => name.startsWith('sigrun_stopper'))
+    .map((name) => parts(info[name]))
+    .filter((row) => row.cause !== 'report');
+  const totals = Object.entries(stopCauses).map(
+    ([cause, words]) => `${count(Number(info[`sigrun_stops_by_${cause}`]))} by ${words}`,
+  );
+  const who = ({ cause, name }) =>
+    cause === 'script' ? h('span.data', `Script ${name}`) : topicLink(view, title(name));
+  return [
+    table(
+      stoppers.slice(0, 12),
+      [
+        column('Cause', (row) => [who(row), row.cause === 'transaction' && ' in a transaction']),
+        column('Why', (row) => row.why ?? '', 'wide'),
+        numbers('Stops', (row) => Number(row.stops), count),
+        numbers('Time', (row) => Number(row.usec), micros),
+      ],
+      'No script, transaction or command has needed the whole server.',
+    ),
+    note(`No other core runs a command during a stop. Since the counters were reset: ${totals.join(', ')}.`),
+  ];
+}
+
 export function slow(view) {
   const window = timeWindow(view);
   const section = (name, load, ...args) =>
@@ -213,6 +247,7 @@ export function slow(view) {
     h('.bar', h('h1', 'Why is it slow?'), h('.tools', window.control, bundle)),
     section('Slow commands and scripts', log, window, 'slow', 'slowlog-log-slower-than'),
     section('Time by command', commands, window),
+    section('What stops all cores', onlyOnSigrun, stops, 'one thread runs all commands'),
     h(
       '.columns',
       section('Hot keys', onlyOnSigrun, hotKeys, 'run sigrun cli --hotkeys, which needs an LFU eviction policy'),
