@@ -55,7 +55,7 @@ const (
 	Budgeted    // gets a budget, as the commands of modules do; see Ctx.Budget
 	Optimistic  // reads its keys with Ctx.ReadEach, and so need not hold all their partitions at once
 	SideEffects // changes something besides keys, so a script that is being debugged cannot undo it
-	// VisitsLoops marks a command that takes the worker locks one at a time. A transaction cannot release its own
+	// VisitsLoops marks a command that may take the worker locks of other loops. A transaction cannot release its own
 	// worker lock, so it must lock all partitions to run such a command.
 	VisitsLoops
 	// MayAddData marks a write that Valkey allows above maxmemory although it can add data, such as EXPIRE. It is

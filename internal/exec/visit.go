@@ -5,6 +5,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Sessions and counters belong to their loops, but CLIENT LIST and INFO commandstats have to read those of all loops.
@@ -114,4 +115,30 @@ func readSome(sessions []*session.Session, loop int, read func(*session.Session)
 		}
 	}
 	return nil, loop
+}
+
+// CountKeys returns the number of keys in the selected database at one instant, for a command with the flag
+// VisitsLoops. Mostly nothing stops for that. It pauses the loops, as INFO does, to count beside a slow command.
+func CountKeys(c *command.Ctx) (int, error) {
+	tx := c.Tx
+	if tx.Locks.All() {
+		return tx.Database().Len(), nil
+	}
+	if n, ok := tx.CountKeys(); ok {
+		return n, nil
+	}
+	w := workerOf(c)
+	tx.Locks.Observe()
+	defer tx.Unlock()
+	w.countStop(stats.Stopper{Cause: stats.StopByReport, Name: c.Spec.Name}, "")
+	if n, ok := tx.SettledKeys(); ok && !tx.Locks.All() {
+		return n, w.admission.AdmitAfterWait(SessionOf(c), c.Spec, c.Argv)
+	}
+	if !tx.Locks.All() {
+		tx.Unlock()
+		if stall := w.stopWorld(stats.Stopper{Cause: stats.StopByCommand, Name: c.Spec.Name}, ""); stall.Exists() {
+			return 0, command.WaitForStall(stall)
+		}
+	}
+	return tx.Database().Len(), w.admission.AdmitAfterWait(SessionOf(c), c.Spec, c.Argv)
 }

@@ -151,3 +151,20 @@ func TestClientThatStartsTrackingDuringAWriteMissesNothing(t *testing.T) {
 	r.do("SET k 3")
 	receive(t, reader, "invalidate k")
 }
+
+func TestKeysAreCountedWithoutTheChangesOfASlowCommand(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 2, "databases", "100")
+	r.do("MSET a 1 b 2")
+	far, p := r.dial(), r.trap("smembers")
+	far.MustDo("SELECT", "99")
+	slow := r.start(p, "MULTI", "MSET c 3 d 4", "SMEMBERS set", "DEL a", "SELECT 99", "SET e 5", "EXEC")
+	wantText(t, r.do("DBSIZE"), "2")
+	r.do("SET " + r.keyApart("k", "a", "c", "d", "e", "set") + " 1")
+	wantText(t, r.do("DBSIZE"), "3")
+	send(t, far, "DBSIZE")
+	r.await("sigrun_parked_clients", 1)
+	p.letGo()
+	receive(t, slow, "OK", "QUEUED", "QUEUED", "QUEUED", "QUEUED", "QUEUED", "OK  1 OK OK")
+	receive(t, far, "1")
+	wantText(t, r.do("DBSIZE"), "4")
+}

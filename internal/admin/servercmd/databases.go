@@ -28,8 +28,11 @@ func DatabaseHandlers(emptying func(waits bool) func()) map[string]command.Handl
 // DBSIZE
 
 func size(c *command.Ctx) error {
-	c.W.Int(int64(c.Tx.Database().Len()))
-	return nil
+	n, err := exec.CountKeys(c)
+	if err == nil {
+		c.W.Int(int64(n))
+	}
+	return err
 }
 
 // allDBs stands for every database.

@@ -4,7 +4,7 @@ package catalog
 var monitoringRows = rows{
 	{
 		Name: "dbsize", Arity: 1, Since: "1.0.0",
-		Flags: readOnly | fast | allPartitions, Categories: catKeyspace,
+		Flags: readOnly | fast | visitsLoops, Categories: catKeyspace,
 		Tips:       tips("request_policy:all_shards", "response_policy:agg_sum"),
 		Summary:    "Counts the keys of the database.",
 		Complexity: "O(1)",

@@ -136,6 +136,8 @@ type Keyspace struct {
 	Relieve func(t *Txn) (strained bool)
 	// Forecast predicts the hit ratio under other memory limits.
 	Forecast forecast.Forecast
+
+	rounds rounds
 }
 
 // New returns an empty keyspace.
@@ -170,6 +172,7 @@ func New(o Options) (*Keyspace, error) {
 	for i := range 1 << ks.partitionBits {
 		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), none: ks.newTable()}
 		part.tables = make([]*table, min(o.Databases, preallocatedDBs))
+		part.sizes = newSizes(len(part.tables))
 		part.heap.ShareSlabs()
 		part.heap.CountIn(&ks.used)
 		part.mu = ks.PartitionMutex(i)

@@ -34,6 +34,7 @@ type partition struct {
 	agenda   agenda
 	listing  dbMap[table] // the visible tables that have a maintenance list; see listed.go
 	census   census
+	sizes    sizes
 	recency  recency
 	versions *versions // change counters; allocated separately, because they are written often
 }

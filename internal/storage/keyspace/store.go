@@ -100,6 +100,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 		epoch = 0 // see Global.Replace
 	}
 	rec.SetEpoch(epoch)
+	t.noteResized(l.part)
 	l.tb.d.Insert(l.d, h, k.Hash, r)
 	if policy.Adaptive() {
 		l.admit(t, r, k.Hash)
@@ -272,6 +273,7 @@ func (l *location) unlink(t *Txn, k Key) {
 	l.part.noteChange(t, k, true)
 	l.forget(t.ks, l.object())
 	r := l.pos.Ref()
+	t.noteResized(l.part)
 	l.tb.d.Delete(l.d, l.part.heap, &l.pos)
 	if l.tb.adaptive != nil {
 		l.tb.adaptive.deleted(r, k.Hash)

@@ -110,6 +110,7 @@ func (ks *Keyspace) place(part *partition, db int, tb *table) {
 	switch {
 	case !isFar:
 		part.tables[db] = tb
+		part.settle(db)
 	case tb == part.none:
 		part.far.delete(db)
 	default:

@@ -79,6 +79,7 @@ type Txn struct {
 	db                 int                                    // the selected database
 	staged             *column                                // the selected database of a Staging, if db is stagedDB
 	emptied            []emptiedTable
+	resizing           resizing
 	now                clock.UnixMilli // see Time
 	expiresOrIsEvicted bool            // t is deleting an expired or evicted key
 	access             eviction.Clock
@@ -179,6 +180,9 @@ func (t *Txn) Unlock() {
 	}
 	if len(t.emptied) > 0 {
 		t.dropEmptied()
+	}
+	if len(t.resizing.parts) > 0 {
+		t.settleSizes()
 	}
 	if t.knowsReadViews {
 		t.readViews, t.knowsReadViews = nil, false
