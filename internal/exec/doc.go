@@ -65,8 +65,8 @@
 //  3. At the locks. SlowCommand, if a slow command holds one of the partitions. Besides those of its own keys, a
 //     write needs those of the clients that are blocked on its keys, and EXEC needs those of its watched keys. EXEC
 //     stops the world if a queued command needs that, and then waits for every slow command. So does a script,
-//     unless it provably uses only its declared keys and can run on an idle interpreter of its loop (see
-//     script.Engine.RunsClosed).
+//     unless its keys are known beforehand and its loop has an idle interpreter (script_scope.go). So does a change
+//     of subscriptions that meets a pinned channel (messages_pins.go).
 //  4. With the locks. Disk, if the command needs a value that is in the disk tier. A write brings the value back
 //     into memory, so above maxmemory it waits for room as well.
 //  5. In the handler. Memory or Eviction, if the command needs much memory. Keys, Result, Shards, Remote,

@@ -197,7 +197,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 		}
 		waiting := []*testkit.Client{
 			r.park("ECHO first", "SISMEMBER set a", "ECHO last"), r.park("EXISTS " + other + " set"),
-			r.park("MULTI", "TYPE set", "EXEC"), r.park("DBSIZE"), r.park("EVAL return(7) 1 set"),
+			r.park("MULTI", "TYPE set", "EXEC"), r.park("KEYS set"), r.park("EVAL return(7) 1 set"),
 		}
 		receive(t, waiting[0], "first")
 		r.dial().MustDo("INCR", other) // parked requests hold no locks
@@ -207,7 +207,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 		receive(t, waiting[0], "1", "last")
 		receive(t, waiting[1], "2")
 		receive(t, waiting[2], "OK", "QUEUED", "set")
-		receive(t, waiting[3], "2")
+		receive(t, waiting[3], "set")
 		receive(t, waiting[4], "7")
 	})
 }

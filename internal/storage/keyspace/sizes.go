@@ -46,7 +46,8 @@ func (t *Txn) noteResized(part *partition) {
 	if t.db >= len(part.tables) {
 		return
 	}
-	if r := &t.resizing; part.sizes.changed == 0 {
+	if part.sizes.changed == 0 {
+		r := &t.resizing
 		if len(r.parts) == 0 {
 			r.round = t.ks.rounds.current.Load()
 		}

@@ -39,6 +39,7 @@ var applications = map[string]application{
 	"BullMQ":          {javaScript("bullmq.js"), "jobs delayed retries repeated flow"},
 	"connect-redis":   {javaScript("sessions.js"), "sessions"},
 	"Spring Data":     {java("SpringDataChecks.java"), "templates transaction cache listener"},
+	"Redisson":        {redisson("RedissonLocks.java"), "locks exclusion"},
 	"asynq":           {golang("asynq"), "tasks delayed retries unique repeated"},
 	"redsync":         {golang("redsync"), "locks expiry exclusion"},
 	"Sidekiq":         {ruby("sidekiq_jobs.rb"), "jobs delayed retries"},
@@ -87,8 +88,16 @@ func TestApplications(t *testing.T) {
 					applicationTable[place] = "failed" // should it stop early
 					s := server.start(t, "--requirepass", password, "--appendonly", "yes")
 					checks := append(strings.Fields(applications[name].checks), faultChecks...)
-					said := applications[name].run(t, func(fault string) { faults[fault](t, s) },
-						fmt.Sprintf("redis://:%s@%s", password, s.Addr))
+					var stops stopCounts
+					said := applications[name].run(t, func(fault string) {
+						stops.read(t, s)
+						faults[fault](t, s)
+						stops.skip(t, s)
+					}, fmt.Sprintf("redis://:%s@%s", password, s.Addr))
+					stops.read(t, s)
+					if server.name != "peer" {
+						stops.expect(t, stoppers[name])
+					}
 					applicationTable[place] = verdict(t, len(checks), judge(t, checks, said))
 				})
 			}

@@ -34,6 +34,8 @@
 //	restart   the server restarts; the work goes on with the same data
 //	full      the server reports that it is out of memory; the work resumes later
 //
+// No application may stop the world, except as [stoppers] says.
+//
 // To request a fault, a program prints "ask FAULT" and waits for a line of input.
 //
 // TestSearch runs the libraries for JSON and search, and the example of an agent's memory. The

@@ -23,8 +23,8 @@ func forValkey(words ...string) program {
 }
 
 // redisson has its own folder, so that its Netty does not replace that of Lettuce.
-func redisson() program {
-	p := java("RedissonIndexes.java")
+func redisson(file string) program {
+	p := java(file)
 	p.manifest = "redisson/pom.xml"
 	return p
 }
@@ -44,7 +44,7 @@ var valkeyPrograms = map[string]map[string]application{
 		"mem0 valkey": {forValkey("use_mem0.py", "valkey"), storeChecks},
 		"LangGraph":   {forValkey("use_langgraph.py"), "ingest nearest"},
 		"mem0 redis":  {forValkey("use_mem0.py", "redis"), storeChecks},
-		"Redisson":    {redisson(), "ingest delete"},
+		"Redisson":    {redisson("RedissonIndexes.java"), "ingest delete"},
 	},
 	"cluster": {
 		"GLIDE RESP2": {forValkey("use_glide.py", "RESP2"), glideChecks + " cursor"},

@@ -26,6 +26,13 @@ func TestConsoleNameHidesOnlyPolls(t *testing.T) {
 	}
 }
 
+func TestWhySlowNamesTheScriptThatStopsAllCores(t *testing.T) {
+	n, p := openServer(t)
+	sha := n.Do("SCRIPT", "LOAD", "local n = 1\nreturn redis.call('SCAN', n)").Text
+	n.Do("EVALSHA", sha, "0")
+	p.visit("slow").sees("What stops all cores", "Script "+sha, "line 2 calls SCAN", "1 by scripts")
+}
+
 func TestOverviewShowsTheAccountsOfMemory(t *testing.T) {
 	_, p := openServer(t, "maxmemory 1gb")
 	p.visit("overview").sees("Memory accounts", "snapshots", "shared")
