@@ -85,13 +85,14 @@ func growthLoad(name string, n int64) []string {
 	return strings.Fields(strings.NewReplacer("{rank}", rank, "{same}", same).Replace(growthLoads[name]))
 }
 
-// growthCells follow from the tables, sorted by set: the cells of a set share their servers.
+// growthCells follow from the tables, sorted by set: the cells of a set share their servers. Those for
+// the numbers of other things follow.
 func growthCells() (cells []Cell) {
 	for _, name := range slices.Sorted(maps.Keys(growthLoads)) {
 		about := growthLoads[name]
 		cells = append(cells, Cell{name, "growth", CPUPerOpUnit, low, Times(1.00), Times(0.65), growth(name), about})
 	}
-	return cells
+	return append(cells, thingCells()...)
 }
 
 // grow makes sure that the rig has a pair of servers with the set for each of growthSizes.
