@@ -54,7 +54,7 @@ type Hub struct {
 	_        [64]byte   // keeps the lock off the cache line of counts
 	mu       sync.Mutex // taken before the lock of a box
 	topics   [kinds]map[string]*topic
-	patterns []*topic // oldest first; up to half of them have lost their listeners
+	patterns patterns
 }
 
 // topic is guarded by Hub.mu.
@@ -80,7 +80,7 @@ type Listener struct {
 // New returns an empty hub for the given number of event loops. wake is called when a loop that may be asleep should
 // check its box. It runs on any goroutine with locks held, so it must not block.
 func New(loops int, wake func(loop int)) *Hub {
-	h := &Hub{boxes: make([]Box, loops)}
+	h := &Hub{boxes: make([]Box, loops), patterns: patterns{byPrefix: map[string]*samePrefix{}}}
 	for k := range h.topics {
 		h.topics[k] = map[string]*topic{}
 	}
@@ -138,7 +138,7 @@ func (h *Hub) join(k Kind, name []byte, c *Client) *subscription {
 		h.topics[k][string(name)] = t
 		h.counts[k].Add(1)
 		if k == Pattern {
-			h.patterns = append(h.patterns, t)
+			h.patterns.add(t)
 		}
 	}
 	sub := &subscription{topic: t}
@@ -157,9 +157,8 @@ func (h *Hub) quit(k Kind, c *Client, sub *subscription) {
 	}
 	delete(h.topics[k], string(t.name))
 	h.counts[k].Add(-1)
-	// A client may drop many patterns at once, so the list is compacted only when half of it is unused.
-	if k == Pattern && len(h.patterns) >= 2*len(h.topics[Pattern]) {
-		h.patterns = slices.DeleteFunc(h.patterns, func(t *topic) bool { return t.count == 0 })
+	if k == Pattern {
+		h.patterns.remove(t)
 	}
 }
 

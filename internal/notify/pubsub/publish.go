@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"sigrun/internal/base/glob"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -74,13 +73,11 @@ func (h *Hub) eachMatch(k Kind, channel []byte, visit func(Kind, *topic)) {
 	if t := h.topics[k][string(channel)]; t != nil {
 		visit(k, t)
 	}
-	if k != Channel {
+	if k != Channel || len(h.topics[Pattern]) == 0 {
 		return
 	}
-	for _, t := range h.patterns {
-		if t.count > 0 && glob.Match(t.name, channel) {
-			visit(Pattern, t)
-		}
+	for _, p := range h.patterns.matching(channel) {
+		visit(Pattern, p.topic)
 	}
 }
 
