@@ -42,10 +42,11 @@ type Applier struct {
 
 // Stream is the commands that arrive over one link to the primary.
 type Stream struct {
-	applier *Applier
-	decoder batch.Decoder
-	drains  bool // the running call is Drain
-	waited  copiesWaits
+	applier  *Applier
+	decoder  batch.Decoder
+	splitter batch.Splitter[route]
+	drains   bool // the running call is Drain
+	waited   copiesWaits
 }
 
 // CommandError is the error of Apply for a command of the stream that has failed.
@@ -77,6 +78,7 @@ func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	link := e.Sessions.OpenPrimary(p, clock.Millis(e.Clock))
 	link.DB, a.pool.lead.s = db, link
 	a.current = &Stream{applier: a, decoder: batch.Decoder{Table: e.Table, Databases: e.Keyspace.Databases(), DB: db}}
+	a.current.splitter = batch.Splitter[route]{Goroutines: a.cpus, Describe: a.pool.routeOf}
 	e.State.Changed() // the earlier stream may be waiting
 	return a.current
 }
@@ -101,11 +103,17 @@ func (s *Stream) Stop() {
 func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 	defer s.applier.engine.Durability.Flush()
 	for {
-		b, err := s.decoder.Next(input[consumed:], s.applier.pool.batchSize())
+		b, err := s.decoder.Next(input[consumed:], soloBatch)
 		if len(b.Commands) == 0 {
 			return consumed, ackWanted, s.unlessStopped(err)
 		}
-		n, err := s.applyBatch(b, input[consumed:])
+		var routes []route
+		if len(b.Commands) >= soloBatch {
+			b, routes = s.splitter.Extend(&s.decoder, b, input[consumed:])
+		} else if consumed == 0 { // the replica has caught up
+			s.splitter.Forget()
+		}
+		n, err := s.applyBatch(b, routes, input[consumed:])
 		consumed += n
 		if err != nil {
 			return consumed, false, err
@@ -115,7 +123,10 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 }
 
 // Appetite returns how many bytes of input one call of Apply should get, if that many have arrived.
-func (s *Stream) Appetite() int { return 256 << 10 }
+func (s *Stream) Appetite() int {
+	const perCPU, most = 128 << 10, 4 << 20 // about 1,000 commands; about what a socket holds
+	return min(max(s.applier.cpus, 2)*perCPU, most)
+}
 
 // Drain is like Apply, but the consumed bytes are undefined afterwards. A large transaction then needs no more memory
 // than on the server that ran it, because it moves into the feed.
@@ -145,19 +156,20 @@ func (s *Stream) ExpectPiece(size int) {
 	}
 }
 
-// applyBatch applies the batch that input begins with, and returns how many bytes it relayed. A slow write or a group
-// of them gets a turn of its own, so that the replica's offset moves and others can lock all partitions in between.
-func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error) {
+// applyBatch applies the batch that input begins with, and returns how many bytes it relayed. routes has those of its
+// commands, or is empty.
+func (s *Stream) applyBatch(b batch.Batch, routes []route, input []byte) (relayed int, err error) {
 	e := s.applier.engine
 	var ahead readAhead
 	defer ahead.release()
 	for len(b.Commands) > 0 {
 		began := e.Clock.Mono()
 		changed := e.State.Next().Change
-		done, err := s.turn(b, &ahead, input, relayed)
+		done, err := s.turn(b, routes, &ahead, input, relayed)
 		ahead.advance(done)
 		if done > 0 {
 			relayed, b.Commands = b.Commands[done-1].End, b.Commands[done:]
+			routes = routes[min(done, len(routes)):]
 		}
 		wait, waitsForCopies := err.(copiesWait)
 		switch {
@@ -199,7 +211,7 @@ func (s *Stream) unlessStopped(err error) error {
 }
 
 // turn applies and relays the first commands of b, which begin at input[from:]. It returns how many.
-func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (done int, err error) {
+func (s *Stream) turn(b batch.Batch, routes []route, ahead *readAhead, input []byte, from int) (done int, err error) {
 	a := s.applier
 	a.owner.Lock()
 	defer a.owner.Unlock()
@@ -208,22 +220,15 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 	if err := s.admit(len(input)); err != nil {
 		return 0, err
 	}
-	run := a.pool.lead.runPreemptibly
 	tx := a.pool.lead.w.tx
 	tx.MakeRoom(memory.Stream, 0)
 	b.Commands = a.pool.lead.fetchCold(ahead, b.Commands)
-	commands := b.Commands[:a.pool.slow.quickPrefix(b.Commands)]
-	switch {
-	case b.AllPartitions:
+	commands, inGroup := b.Commands, false
+	if b.AllPartitions {
 		tx.LockAll()
 		defer tx.Unlock()
-		commands = b.Commands
-	case len(commands) == 0:
-		commands, run = b.Commands, a.pool.runSlow
-	case a.pool.worthSplitting(commands):
-		a.engine.Keyspace.Exclude(a.workerLock)
-		defer a.engine.Keyspace.Readmit(a.workerLock)
-		run = a.pool.run
+	} else {
+		commands, inGroup = a.pool.planTurn(commands, routes)
 	}
 	// Check again: other workers may have run while we freed memory or waited for their locks.
 	if err := s.admit(len(input)); err != nil {
@@ -234,8 +239,8 @@ func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (
 		return 0, err
 	}
 	s.waited = copiesWaits{}
-	done, err = run(commands)
-	a.pool.publish()
+	done, err = a.pool.run(commands, inGroup)
+	a.pool.finishTurn(done)
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.pool.lead.s
 		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End], s.drains)

@@ -2,78 +2,74 @@ package exec
 
 import (
 	"fmt"
+	"time"
 
-	"sigrun/internal/config"
 	"sigrun/internal/exec/internal/batch"
+	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 )
 
-// applyPool is the apply workers of an Applier. Usually the first apply worker, the lead, runs a batch alone.
-//
-// A long batch of quick writes means that the replica has fallen behind, so the pool divides it among several apply
-// workers. Clients must not see the writes out of order, and the cheapest way to ensure that is to stop all loops for
-// the fraction of a millisecond that the batch takes. Doing so all the time would starve the clients, so each of their
-// commands postpones the next division. Slow writes need another way: see slowgroup.go.
+// applyPool is the apply workers of an Applier. Usually the first of them, the lead, runs the commands alone. If more
+// have arrived than it could run in the time that it takes to wake the others, those run them as a group
+// (applygroup.go).
 type applyPool struct {
+	formerPool
 	lead    *applyWorker
-	workers applyWorkers // all apply workers, lead first; they share one worker lock
-	quick   applyWorkers // the fixed subset of workers that runs quick writes
+	members []*groupMember // empty until a group is first wanted
 	cpus    int
-	slow    slowCommands
-
-	clientCalls uint64 // total client commands when a batch was last split
-	cooldown    uint64 // commands that the lead runs alone before the next split
+	costs   commandCosts
+	plan    plan
+	routes  []route // a reused buffer
+	group   applyGroup
+	// alone is how many of the next commands a plan has already left to the lead.
+	alone int
+	// indexedShare is the share of the recent commands that have changed a search index.
+	indexedShare float64
 }
 
-// Batch sizes and cooldowns, in commands.
 const (
-	soloBatch = 256 // batch size for a single worker; fits in the L1 cache
-	// parallelBatch is the batch size for several workers. It stops the loops for a fraction of a millisecond.
-	parallelBatch    = 2048
-	minParallelBatch = 1024 // smallest batch that is worth waking other threads for
-	cooldownPerCall  = 64   // added to the cooldown for each command of a client
-	maxCooldown      = 64 * parallelBatch
+	// soloBatch is the most commands that the lead takes in one turn. They fit into the L1 cache.
+	soloBatch = 256
+	// recentCommands is about how many commands indexedShare remembers.
+	recentCommands = 4096
 )
 
-// maxApplyWorkers is how many apply workers one decoder can keep busy.
-const maxApplyWorkers = 4
-
-// newApplyPool returns a pool that takes up to half of the CPUs for quick writes, and all for slow ones. The caller has
-// locked all partitions.
+// newApplyPool returns a pool with only its lead. The caller has locked all partitions.
 func newApplyPool(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *applyPool {
-	p := &applyPool{cpus: cpus, slow: slowCommands{}}
+	p := &applyPool{cpus: cpus, costs: newCommandCosts(e.Table)}
 	p.lead = p.addWorker(e, workerLock)
 	p.lead.announces = true
-	for i := range min(max(cpus/2, 1), maxApplyWorkers) {
-		p.quick = append(p.quick, p.worker(i))
-	}
 	return p
 }
 
-// worker returns apply worker i, and creates it if i == len(p.workers). The caller holds the worker lock.
-func (p *applyPool) worker(i int) *applyWorker {
-	if i == len(p.workers) {
-		return p.addWorker(p.lead.w.engine, p.lead.w.turn.workerLock.Sibling())
-	}
-	return p.workers[i]
-}
-
+// addWorker returns a new apply worker. The caller holds the lead's worker lock.
 func (p *applyPool) addWorker(e *Engine, workerLock *keyspace.WorkerLock) *applyWorker {
 	aw := newApplyWorker(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
 	aw.s.Set(session.Primary, true)
-	aw.slow = p.slow
+	aw.costs = p.costs
 	e.Slow.monitor.Watch(workerLock)
-	p.workers = append(p.workers, aw)
 	return aw
+}
+
+// addMembers creates the apply workers for groups. Each has a worker lock, which makes stopping the world dearer, so a
+// replica that keeps up without them has none. The lead's worker lock is released meanwhile.
+func (p *applyPool) addMembers() {
+	e := p.lead.w.engine
+	for len(p.members) < p.cpus {
+		var workerLock *keyspace.WorkerLock
+		p.lead.w.tx.Locks.WithoutWorkerLock(func() { workerLock = e.Keyspace.NewWorkerLock() })
+		m := &groupMember{applyWorker: p.addWorker(e, workerLock), group: &p.group}
+		m.member = m
+		p.members = append(p.members, m)
+	}
 }
 
 func stopAtFailure(cmd *batch.Command, reply string) error {
 	return cmd.Failed(fmt.Errorf("the command '%s' failed: %s", cmd.Spec.Name, reply))
 }
 
-// runPreemptibly is like run, but lets the monitor detach a slow command. No other apply worker may be running under
-// the same hold of the worker lock.
+// runPreemptibly is like run, but lets the monitor detach a slow command.
 func (aw *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
 	aw.w.turn.monitor = &aw.w.engine.Slow.monitor
 	defer func() { aw.w.turn.monitor = nil }()
@@ -81,77 +77,85 @@ func (aw *applyWorker) runPreemptibly(commands []batch.Command) (done int, err e
 	return aw.run(commands)
 }
 
-// publish updates the server's counters after a turn. The calls of all apply workers count for the link to the primary.
-func (p *applyPool) publish() {
+// finishTurn updates the counters after a turn of that many commands. The calls of all apply workers count for the link
+// to the primary.
+func (p *applyPool) finishTurn(commands int) {
 	p.lead.w.publish()
-	for _, aw := range p.workers[1:] {
-		aw.w.publish()
-		p.lead.s.Calls += aw.s.Calls
-		aw.s.Calls = 0
+	indexed := p.lead.indexed
+	p.lead.indexed = 0
+	for _, m := range p.group.members {
+		p.lead.s.Calls, indexed = p.lead.s.Calls+m.calls, indexed+m.indexed
+		m.calls, m.indexed = 0, 0
 	}
+	p.group.members = nil
+	p.indexedShare = (p.indexedShare*recentCommands + float64(indexed)) / float64(recentCommands+commands)
+	p.alone = max(p.alone-commands, 0)
 }
 
-func (p *applyPool) batchSize() int {
-	if len(p.quick) == 1 {
-		return soloBatch
+// planTurn returns the first units of commands that the next turn should apply, and whether to do that in a group.
+// routes has those of the commands, or is empty. The lead's worker lock may be released meanwhile.
+func (p *applyPool) planTurn(commands []batch.Command, routes []route) (units []batch.Command, inGroup bool) {
+	if p.alone > 0 || p.cpus == 1 || !p.allowsGroups() || !p.mayPay(commands) {
+		return p.forLead(commands), false
 	}
-	return parallelBatch
+	p.addMembers()
+	if len(routes) == 0 {
+		p.routes = p.routes[:0]
+		for i := range commands {
+			p.routes = append(p.routes, p.routeOf(&commands[i]))
+		}
+		routes = p.routes
+	}
+	n := p.makePlan(commands, routes[:len(commands)])
+	if n > 0 && p.plan.pays() {
+		return commands[:n], true
+	}
+	p.alone = n
+	return p.forLead(commands), false
 }
 
-// worthSplitting reports whether to divide a batch among the apply workers. It also counts down the cooldown.
-func (p *applyPool) worthSplitting(commands []batch.Command) bool {
-	p.cooldown -= min(p.cooldown, uint64(len(commands)))
-	if len(p.quick) == 1 || len(commands) < minParallelBatch || p.cooldown > 0 || p.orderVisible() {
-		return false
+// mayPay reports whether commands have enough work for two apply workers. It is cheaper than a plan.
+func (p *applyPool) mayPay(commands []batch.Command) bool {
+	total := time.Duration(len(commands)) * quickCost
+	for i := 0; i < len(commands) && total <= 2*wakeCost; i++ {
+		total += p.costOf(&commands[i]) - quickCost
 	}
-	for i := range commands {
-		if !fitsAnyWorker(&commands[i]) {
-			return false
+	return total > 2*wakeCost
+}
+
+func (p *applyPool) costOf(cmd *batch.Command) time.Duration {
+	if !mayBeSlow(cmd) {
+		return quickCost
+	}
+	return p.costs.of(route{spec: uint16(cmd.Spec.ID()), mayBeSlow: true})
+}
+
+// forLead returns the first units of commands that make one turn of the lead. A slow write ends the turn, so that the
+// replica's offset moves and others can lock all partitions.
+func (p *applyPool) forLead(commands []batch.Command) []batch.Command {
+	var total time.Duration
+	for start, unit := range batch.Units(commands) {
+		for i := range unit {
+			total += p.costOf(&unit[i])
+		}
+		if start >= soloBatch || start > 0 && total >= preempt.Limit {
+			return commands[:start]
 		}
 	}
-	return true
+	return commands
 }
 
-// fitsAnyWorker reports whether a command may be part of a divided batch. One that can take long may not, because the
-// loops wait for such a batch.
-func fitsAnyWorker(cmd *batch.Command) bool {
-	if cmd.Kind != batch.Change {
-		return cmd.Kind != batch.Multi
+// run applies what planTurn has returned, or its first units. If a command of a group fails, none counts as done.
+func (p *applyPool) run(commands []batch.Command, inGroup bool) (done int, err error) {
+	if !inGroup {
+		return p.lead.runPreemptibly(commands)
 	}
-	return onlyKey(cmd.Spec, cmd.Argv) != 0 && !mayBeSlow(cmd)
-}
-
-// orderVisible reports whether a client could observe the order of the commands.
-func (p *applyPool) orderVisible() bool {
-	e := p.lead.w.engine
-	return p.lead.w.messages.monitor.active() || e.Keyspace.BlockingKeys() > 0 ||
-		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
-}
-
-// run splits a batch of quick writes among the apply workers and runs the parts in parallel. If clients could observe
-// the order, the lead runs the batch alone. The caller holds all worker locks.
-func (p *applyPool) run(commands []batch.Command) (done int, err error) {
-	p.countClients()
-	if p.orderVisible() {
-		return p.lead.run(commands)
-	}
-	for _, cmd := range commands {
-		p.quick.add(cmd)
-	}
-	if err := p.quick.runShares((*applyWorker).run); err != nil {
+	switch ran, err := p.applyPlanned(commands); {
+	case err != nil:
 		return 0, err
+	case ran:
+		return len(commands), nil
 	}
-	return len(commands), nil
-}
-
-// countClients sets the cooldown: the busier the clients were, the later the next split.
-func (p *applyPool) countClients() {
-	var calls uint64
-	for _, w := range p.lead.w.engine.workers.Load() {
-		if w.loop != nil {
-			calls += w.stats.Calls
-		}
-	}
-	p.cooldown = min(calls-p.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall
-	p.clientCalls = calls
+	p.alone = len(commands)
+	return p.lead.runPreemptibly(p.forLead(commands))
 }

@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/keyspace/locking"
 )
 
 // applyWorker runs commands that were accepted before, by a primary or by the server that wrote an AOF. It skips
@@ -24,20 +23,26 @@ import (
 // commands can be divided among several apply workers, as long as all commands that use a partition go to the same
 // apply worker. Each key then sees its commands in their original order, and the final data is the same. The states in
 // between never existed on the original server, so clients must not see them. While an AOF loads, clients get no data
-// anyway (replay.go). A replica has to keep them out (applypool.go, slowgroup.go).
+// anyway (replay.go). A replica has to keep them out (applygroup.go).
 type applyWorker struct {
+	formerWorker
 	w     *worker
 	s     *session.Session
 	share []batch.Command // this worker's part of a split batch
 
 	// failed is called with each command that replies with an error. A non-nil result stops the apply worker.
 	failed func(cmd *batch.Command, reply string) error
-	// announces is true if the worker's commands publish keyspace events and appear in MONITOR.
+	// announces is true if the worker's commands publish keyspace events.
 	announces bool
-	// slow predicts which commands will be slow. The apply workers of a replica share it. It is nil during an AOF load.
-	slow slowCommands
-	// inGroup says that the apply worker is running its share of a group of slow writes.
-	inGroup bool
+	// costs learns how long commands take. The apply workers of a replica share it. It is nil during an AOF load.
+	costs commandCosts
+	// member is set for an apply worker that runs shares of groups.
+	member *groupMember
+	// indexed counts the commands and transactions that have changed a search index.
+	indexed int
+	// noteIndexesKnow sets indexesKnow. It is stored to avoid an allocation for each command.
+	noteIndexesKnow func()
+	indexesKnow     bool
 	// usedAtStart is Keyspace.Used at the start of the turn.
 	usedAtStart int64
 
@@ -49,17 +54,18 @@ func newApplyWorker(w *worker, failed func(*batch.Command, string) error) *apply
 	w.effects.muted, w.frame.ctx.Origin = true, command.FromReplay
 	w.settings.Replaying, w.frame.ctx.Batch = true, &w.batch
 	w.output.writer.Large = func(b []byte, end string) int { return len(b) + len(end) }
-	return &applyWorker{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
+	aw := &applyWorker{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
+	aw.noteIndexesKnow = func() { aw.indexesKnow = true }
+	return aw
 }
 
 // applyWorkers is the apply workers among which commands are divided.
 type applyWorkers []*applyWorker
 
-// add appends a command to the share of the apply worker that its only key belongs to. A command that changes nothing
-// goes to the first apply worker.
+// add appends a command to the share of the apply worker that its only key belongs to.
 func (all applyWorkers) add(cmd batch.Command) {
 	aw := all[0]
-	if cmd.Kind == batch.Change && len(all) > 1 {
+	if len(all) > 1 {
 		key := keyspace.KeyOf(cmd.Argv[onlyKey(cmd.Spec, cmd.Argv)])
 		aw = all[aw.w.engine.Keyspace.WorkerFor(key, len(all))]
 	}
@@ -165,8 +171,10 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 		if !r.hashed || c.Kind != batch.Change {
 			keys = aw.findKeys(c)
 		}
-		locked := aw.lock(keys)
-		w.messages.beforeEffects()
+		locked := aw.begin(c, keys)
+		if aw.member != nil {
+			aw.checkRoom(c)
+		}
 		err := aw.call(c, keys)
 		aw.finish(locked)
 		if err != nil {
@@ -187,8 +195,7 @@ func (aw *applyWorker) needsRoom() bool {
 // runTransaction runs the transaction that commands begins with.
 func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
-	locked := aw.lock(aw.keysOf(unit))
-	aw.w.messages.beforeEffects()
+	locked := aw.begin(&unit[0], aw.keysOf(unit))
 	defer aw.finish(locked)
 	for i := range unit {
 		if err := aw.callInTransaction(&unit[i]); err != nil {
@@ -203,10 +210,14 @@ func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err e
 	return len(unit), nil
 }
 
-// callInTransaction first has unused memory freed if room is short, since nobody else can until the transaction ends.
 func (aw *applyWorker) callInTransaction(cmd *batch.Command) error {
-	_ = command.CheckRoom(&aw.w.frame.ctx, argumentBytes(cmd.Argv))
+	aw.checkRoom(cmd)
 	return aw.call(cmd, aw.findKeys(cmd))
+}
+
+// checkRoom has unused memory freed if room is short, since nobody else can until the transaction or group ends.
+func (aw *applyWorker) checkRoom(cmd *batch.Command) {
+	_ = command.CheckRoom(&aw.w.frame.ctx, argumentBytes(cmd.Argv))
 }
 
 // runBody runs the commands of a long transaction, for which all partitions are locked.
@@ -245,6 +256,17 @@ func (aw *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
 	return aw.finder.Find(c.Spec, c.Argv)
 }
 
+// begin starts a command or transaction: it locks the partitions of its keys, and buffers its messages. It returns the
+// result of lock.
+func (aw *applyWorker) begin(first *batch.Command, keys []keyspace.Key) (locked bool) {
+	locked = aw.lock(keys)
+	aw.w.messages.beforeEffects()
+	if aw.member != nil {
+		aw.member.beforeUnit(first)
+	}
+	return locked
+}
+
 // lock locks the partitions of keys. It returns false if the caller of run has locked them already.
 func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
 	if locks := &aw.w.tx.Locks; locks.Held() {
@@ -257,13 +279,34 @@ func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
 }
 
 // finish ends a command or transaction: it sends the resulting messages and serves the clients blocked on the changed
-// keys. It then unlocks the partitions if locked, the result of aw.lock, is true.
+// keys. It then unlocks the partitions if locked, the result of aw.begin, is true. A member of a group leaves all that
+// to the group's end.
 func (aw *applyWorker) finish(locked bool) {
+	indexes := aw.changesIndexes()
+	if indexes {
+		aw.indexed++
+	}
+	if aw.member != nil {
+		if indexes {
+			aw.member.indexInTurn()
+		}
+		return
+	}
 	aw.w.messages.afterEffects()
 	aw.w.blocked.serve()
 	if locked {
 		aw.w.tx.Unlock()
 	}
+}
+
+// changesIndexes reports whether the search indexes have yet to learn of a change.
+func (aw *applyWorker) changesIndexes() bool {
+	if !aw.w.engine.Keyspace.HasIndexer() {
+		return false
+	}
+	aw.indexesKnow = false
+	aw.w.tx.AfterIndexing(aw.noteIndexesKnow)
+	return !aw.indexesKnow
 }
 
 // call runs a command whose partitions are locked.
@@ -280,12 +323,6 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 		w.turn.since = began
 		w.tx.Select(s.DB)
 		w.tx.Begin(keyspace.Replay)
-		if aw.inGroup && aw.slow.expects(cmd) {
-			// The other apply workers of the group need the worker lock, and should not have to wait until this one is
-			// preempted.
-			w.turn.forbidPreemption()
-			w.turn.detach(locking.Working)
-		}
 		w.runCommand(&w.frame)
 		w.effects.commit(c, s)
 	} else {
@@ -294,9 +331,9 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if began != 0 {
 		elapsed := w.stats.Since(began)
 		w.stats.Finished(c, s, elapsed)
-		aw.slow.record(cmd, elapsed)
+		aw.costs.record(cmd, elapsed)
 	}
-	if aw.announces {
+	if aw.announces && aw.member == nil {
 		w.messages.monitor.ran(c, s)
 	}
 	if reply := c.W.Buf; len(reply) > 0 && reply[0] == '-' {

@@ -1,9 +1,12 @@
 package pubsub
 
+import "slices"
+
 // postponed is the messages that a publisher keeps during Postpone.
 type postponed struct {
 	on                 bool
 	subscriptionsFixed bool
+	order              int // see SetOrder
 	list               []postponedMessage
 	memory             Batch // holds the copies of the channels and bodies
 }
@@ -15,10 +18,12 @@ type postponedMessage struct {
 	heads         *Heads
 	forward       Forwarder // nil unless it is Forward
 	channel, body []byte
+	order         int
 }
 
 func (q *postponed) add(m postponedMessage, channel, body []byte) {
 	m.channel, m.body = q.memory.copyOf(channel), q.memory.copyOf(body)
+	m.order = q.order
 	q.list = append(q.list, m)
 }
 
@@ -51,24 +56,76 @@ func (p *Publisher) EndPostponing() (any bool) {
 // SendPostponed sends the kept messages to their current subscribers, with no other message between them.
 func (p *Publisher) SendPostponed() {
 	p.hub.mu.Lock()
-	for _, m := range p.postponed.list {
-		switch {
-		case m.forward != nil: // sent after unlocking, because links to other servers have their own locks
-		case m.to != nil:
-			p.sendToLocked(m.to, m.heads, m.body)
-		case m.kind == Monitor:
-			p.feedLocked(m.body)
-		default:
-			p.publishLocked(m.kind, m.channel, m.body)
-		}
+	for i := range p.postponed.list {
+		p.sendLocked(&p.postponed.list[i])
 	}
 	p.hub.mu.Unlock()
-	for _, m := range p.postponed.list {
-		if m.forward != nil {
-			m.forward.Publish(m.kind, m.channel, m.body)
-		}
+	for i := range p.postponed.list {
+		p.postponed.list[i].forwardIfAsked()
 	}
 	p.ForgetPostponed()
+}
+
+func (p *Publisher) sendLocked(m *postponedMessage) {
+	switch {
+	case m.forward != nil: // sent after unlocking, because links to other servers have their own locks
+	case m.to != nil:
+		p.sendToLocked(m.to, m.heads, m.body)
+	case m.kind == Monitor:
+		p.feedLocked(m.body)
+	default:
+		p.publishLocked(m.kind, m.channel, m.body)
+	}
+}
+
+func (m *postponedMessage) forwardIfAsked() {
+	if m.forward != nil {
+		m.forward.Publish(m.kind, m.channel, m.body)
+	}
+}
+
+// SetOrder gives the messages that are kept from now on their place for SendInOrder. It must not fall until then.
+func (p *Publisher) SetOrder(order int) { p.postponed.order = order }
+
+// SendInOrder ends the postponing of several publishers of one hub, and sends their messages as if one publisher had
+// kept them all, by ascending SetOrder.
+func SendInOrder(publishers []*Publisher) {
+	first := publishers[0]
+	var lists [][]postponedMessage
+	for _, p := range publishers {
+		if p.EndPostponing() {
+			lists = append(lists, p.postponed.list)
+		}
+	}
+	if lists == nil {
+		return
+	}
+	var forwards []*postponedMessage
+	first.hub.mu.Lock()
+	for len(lists) > 0 {
+		next := 0
+		for i := range lists {
+			if lists[i][0].order < lists[next][0].order {
+				next = i
+			}
+		}
+		m := &lists[next][0]
+		first.sendLocked(m)
+		if m.forward != nil {
+			forwards = append(forwards, m)
+		}
+		lists[next] = lists[next][1:]
+		if len(lists[next]) == 0 {
+			lists = slices.Delete(lists, next, next+1)
+		}
+	}
+	first.hub.mu.Unlock()
+	for _, m := range forwards {
+		m.forwardIfAsked()
+	}
+	for _, p := range publishers {
+		p.ForgetPostponed()
+	}
 }
 
 // ForgetPostponed drops the kept messages.

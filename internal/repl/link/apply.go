@@ -120,7 +120,7 @@ func (l *uplink) readStream(b []byte) (int, error) {
 func (l *uplink) apply() error {
 	d := l.u.d
 	defer l.u.readEnd.Store(0)
-	in := newInput()
+	in := newInput(l.stream.Appetite())
 	defer in.free()
 	var acks drive.AckPacer
 	for {

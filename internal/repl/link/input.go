@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// streamRead is the maximum size of one read, in bytes, unless it reads a large value. The buffer grows for a larger
-// command or transaction, and keeps that capacity up to maxStreamBuffer.
+// streamRead is the size of the buffer at first, in bytes. It grows for a larger command or transaction, or for a
+// replica that has fallen behind, and keeps that capacity up to maxStreamBuffer.
 const (
 	streamRead      = 256 << 10
 	maxStreamBuffer = 8 << 20
@@ -19,9 +19,13 @@ type input struct {
 	bytes []byte      // the unapplied bytes, in the regular buffer or in block
 	own   []byte      // the regular buffer, saved while block is in use
 	block offheap.Pin // keyspace memory borrowed for a large value, or zero
+
+	appetite int // the maximum size of one read, unless it reads a large value
 }
 
-func newInput() *input { return &input{bytes: bigbuf.Alloc(streamRead)} }
+func newInput(appetite int) *input {
+	return &input{bytes: bigbuf.Alloc(streamRead), appetite: appetite}
+}
 
 func (in *input) borrowed() bool { return in.block != offheap.Pin{} }
 
@@ -34,10 +38,13 @@ func (in *input) fill(read func(b []byte) (int, error)) (int, error) {
 	}
 	room := in.bytes[have:cap(in.bytes)]
 	if !in.borrowed() {
-		room = room[:min(len(room), streamRead)]
+		room = room[:min(len(room), in.appetite)]
 	}
 	n, err := read(room)
 	in.bytes = in.bytes[:have+n]
+	if full := len(in.bytes) == cap(in.bytes); full && cap(in.bytes) < in.appetite && !in.borrowed() {
+		in.bytes = bigbuf.Grow(in.bytes, in.appetite)
+	}
 	return n, err
 }
 

@@ -140,12 +140,6 @@ func TestSlowWritesOverlapAndAppearTogether(t *testing.T) {
 	}
 }
 
-// noIndex is an Indexer that covers no key.
-type noIndex struct{ keyspace.Indexer }
-
-func (noIndex) Covers(int, []byte) bool    { return false }
-func (noIndex) Preserves(int, []byte) bool { return false }
-
 func TestSlowWritesThatMustNotOverlap(t *testing.T) {
 	for name, c := range map[string]struct {
 		between, source string
@@ -153,17 +147,11 @@ func TestSlowWritesThatMustNotOverlap(t *testing.T) {
 	}{
 		"a common shard":    {source: "$b"},
 		"a write with both": {between: "smove $b $d 1"},
-		"a message":         {between: "publish news x"},
+		"a script":          {between: `script load "return 1"`},
 		"a monitor":         {prepare: func(r *slowReplica) { r.ask("monitor", "OK") }},
-		"keyspace events": {prepare: func(r *slowReplica) {
-			r.ask("config set notify-keyspace-events EA; psubscribe *", "OK", ":1")
-		}},
 		"a blocked client": {prepare: func(r *slowReplica) {
 			r.ask("xread block 0 streams $e 0")
 			r.waiting(1)
-		}},
-		"an index": {prepare: func(r *slowReplica) {
-			r.global(func() { r.world.Tx.Global().SetIndexer(noIndex{}) })
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
