@@ -189,6 +189,13 @@ func blockEach(lines ...string) crowdStep {
 	}
 }
 
+// monitorEach opens connections in MONITOR. They send nothing else, because all earlier ones would get a copy.
+func monitorEach(c *crowd) {
+	for range c.n {
+		c.dial().MustDo("MONITOR")
+	}
+}
+
 // hangUp closes the connections of a crowd.
 func hangUp(c *crowd) {
 	for _, conn := range c.conns {

@@ -65,7 +65,7 @@ var connectionThings = []thing{
 		fromEach("CLIENT TRACKING ON", "GET k{}"), forEach("SET k{} v"), hangUp),
 	kind("broadcasts", 200, "clients that track one prefix and their own",
 		fromEach("CLIENT TRACKING ON BCAST PREFIX all: PREFIX p{}:"), forEach("SET p{}:k v"), hangUp),
-	kind("monitors", 20, "clients in MONITOR", fromEach("MONITOR"), forAll("SET k v"), hangUp),
+	kind("monitors", 20, "clients in MONITOR", monitorEach, forAll("SET k v"), hangUp),
 	kind("logins", 300, "clients with a user of their own",
 		inTurn(forEach("ACL SETUSER u{} on >p ~* +@all"), fromEach("AUTH u{} p")), forEach("ACL SETUSER u{} -set"),
 		inTurn(forEach("ACL DELUSER u{}"), hangUp)),
