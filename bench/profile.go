@@ -15,17 +15,17 @@ import (
 // The program is built with a profile of its hot path (cmd/sigrun/default.pgo),
 // by which the compiler inlines what is called most. With -profile a new one is
 // recorded: this program starts itself once more as a server that keeps a CPU
-// profile, and puts the loads of the chosen cells on it.
+// profile, and puts the loads of cells.Exercise on it.
 
 // profiledEnv makes this program a server and names the file of its profile.
 const profiledEnv = "SIGRUN_BENCH_PROFILE"
 
-// recordProfile writes a profile of ours under the loads of the chosen cells.
-func recordProfile(r *rig.Rig, chosen []*cells.Cell, file string) {
+// recordProfile writes a profile of ours under loads that no cell measures.
+func recordProfile(r *rig.Rig, _ []*cells.Cell, file string) {
 	self := rig.NewKind(rig.ContenderNames[rig.Ours], rig.Checked(os.Executable()))
 	self.Env = []string{profiledEnv + "=" + rig.Checked(filepath.Abs(file))} // the server works in another folder
 	s := r.Start(rig.Pinned(self, r.Cores.Server))
-	cells.Exercise(r, s, chosen)
+	cells.Exercise(s, r.Options)
 	s.Shutdown("NOSAVE")
 }
 
