@@ -1,5 +1,7 @@
 package closed
 
+import "strings"
+
 // builtin is a global, or a member of a library, by what it means for the analysis.
 type builtin int
 
@@ -18,6 +20,8 @@ const (
 	toString
 	floor
 	ceil
+	format        // string.format
+	stringLibrary // harmless, like all its members
 	redisLibrary
 	mathLibrary
 	cjsonLibrary
@@ -41,11 +45,11 @@ func (b builtin) mustNotEscape() bool {
 var globals = map[string]builtin{
 	"redis": redisLibrary, "server": redisLibrary, "math": mathLibrary, "cjson": cjsonLibrary, "table": tableLibrary,
 	"pairs": iterator, "ipairs": iterator, "unpack": unpack, "pcall": pcall, "type": reader, "next": reader,
-	"tonumber": toNumber, "tostring": toString,
+	"string": stringLibrary, "tonumber": toNumber, "tostring": toString,
 
 	"_VERSION": harmless, "assert": harmless, "bit": harmless, "cmsgpack": harmless,
 	"coroutine": harmless, "error": harmless, "getmetatable": harmless, "os": harmless, "rawequal": harmless,
-	"rawget": harmless, "rawset": harmless, "select": harmless, "setmetatable": harmless, "string": harmless,
+	"rawget": harmless, "rawset": harmless, "select": harmless, "setmetatable": harmless,
 	"struct": harmless, "xpcall": harmless,
 }
 
@@ -113,6 +117,8 @@ func (a *analysis) call(callee value, args list) value {
 	case reader:
 		a.read(args.at(0), anyIndex)
 		args = args.from(1)
+	case format:
+		results = formatted(args)
 	case toNumber, toString, floor, ceil:
 		if len(args.fixed) == 1 && !args.variadic {
 			results = unary(operators[callee.(builtin)], args.fixed[0])
@@ -122,4 +128,29 @@ func (a *analysis) call(callee value, args list) value {
 	}
 	a.escapeAll(args)
 	return results
+}
+
+// formatted returns the term for a call of string.format with only plain %s and %d, or nil.
+func formatted(args list) (result value) {
+	rest, isConstant := args.at(0).(constant)
+	if !isConstant || strings.Contains(string(rest), "\x00") {
+		return nil
+	}
+	result = constant("")
+	for i := 1; result != nil; i++ {
+		literal, after, hasVerb := strings.Cut(string(rest), "%")
+		result = compute(opConcat, result, constant(literal))
+		switch {
+		case !hasVerb:
+			return result
+		case i < len(args.fixed) && strings.HasPrefix(after, "s"):
+			result = compute(opConcat, result, unary(opFormatText, args.fixed[i]))
+		case i < len(args.fixed) && strings.HasPrefix(after, "d"):
+			result = compute(opConcat, result, unary(opFormatInteger, args.fixed[i]))
+		default:
+			return nil
+		}
+		rest = constant(after[1:])
+	}
+	return nil
 }

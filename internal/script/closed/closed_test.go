@@ -45,6 +45,7 @@ const (
 		redis.call('get', KEYS[1] .. ':' .. redis.call('incr', KEYS[2]))
 		redis.call('get', ARGV[#ARGV] .. ARGV[#KEYS])
 		redis.call('get', 1 + 1)
+		redis.call('get', string.format('%05d', ARGV[2]))
 		table.remove(ARGV, 1) redis.call('get', ARGV[1])
 		table.remove(ARGV, 1) if ARGV[1] == 'y' then redis.call('flushall') end
 		local key = KEYS[1] key = key .. ':x' redis.call('get', key)
@@ -106,6 +107,7 @@ func TestComputedKeys(t *testing.T) {
 		"redis.call('get', (ARGV[9] or 'default') .. tostring(ARGV[9]))":      "defaultnil",
 		"if ARGV[9] then redis.call('get', KEYS[1] .. ARGV[9]) end":           "",
 		"for _, k in ipairs(KEYS) do redis.call('get', k .. ':n') end":        "a:n b:n",
+		"redis.call('get', string.format('%s:%d!', KEYS[2], ARGV[2] / -7))":   "b:-17!",
 		"redis.call('del', unpack(ARGV))":                                     "120 PUBLISH smove x",
 		"local function f(k) redis.call('get', k .. '!') end f(KEYS[2]) f(1)": "1! b!",
 		"local k = 'p' if math.pi then k = 'q' end redis.call('get', k)":      "p q",

@@ -32,6 +32,8 @@ const (
 	opToString
 	opFloor
 	opCeil
+	opFormatText    // %s
+	opFormatInteger // %d
 )
 
 // maxFormula is the largest size of a formula. Without a limit, each line of a script could double it.
@@ -110,7 +112,7 @@ const (
 	kindTrue
 	kindNumber
 	kindString
-	kindUnknown // a table, or a text above maxText
+	kindUnknown // a table, a text above maxText, or another result that is not worth computing
 )
 
 // maxText is the longest text that is computed or parsed before a script starts, in bytes. A script that does so with
@@ -198,7 +200,12 @@ func (e *evaluator) formula(f formula) datum {
 		return ofBool(!x.mayHold())
 	case opToString:
 		return e.toString(x)
-	case opToNumber, opFloor, opCeil:
+	case opFormatText:
+		if bytes.IndexByte(x.text, 0) >= 0 { // C may end the text there
+			return ofKind(kindUnknown)
+		}
+		return x
+	case opToNumber, opFloor, opCeil, opFormatInteger:
 		return convert(f.op, x)
 	}
 	y := e.eval(f.y)
@@ -229,6 +236,10 @@ func convert(op operator, x datum) datum {
 		n = math.Floor(n)
 	case op == opCeil:
 		n = math.Ceil(n)
+	case op == opFormatInteger && math.Abs(n) < 1e14: // concatenation writes all digits of these
+		n = float64(int64(n))
+	case op == opFormatInteger:
+		return ofKind(kindUnknown)
 	}
 	return ofNumber(n)
 }

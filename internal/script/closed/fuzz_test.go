@@ -67,6 +67,7 @@ var grammar = map[string][]string{
 	"$K": {
 		"k", "$T[1]", "$T[1]", "$T[9]", "'x'", "($K)", "$K .. 'x'", "($K and $K)", "(unpack($T))", "#$T", "next($T)",
 		"$K .. $X", "$K .. $K", "($K or $K)", "tostring($B)", "tostring($X)", "ARGV[1]", "$T[#$T]", "$T['1']", "nil",
+		"string.format('%s:%d', $X, $X)", "string.format('%d%s', $X, $K)", "string.format('%%%s', $K)", "'a\\0b'",
 	},
 	"$T": {
 		"t", "KEYS", "ARGV", "({$K})", "({$T})[1]", "($T or 1)", "(1 and $T)", "(select(2, ipairs($T)))", "assert($T)",

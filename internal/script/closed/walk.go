@@ -271,6 +271,9 @@ func (a *analysis) index(object, key value) value {
 		name, _ := key.(constant)
 		return a.mention(members[library][name])
 	}
+	if object == stringLibrary && key == constant("format") {
+		return format
+	}
 	a.escape(key) // an __index function may receive the key
 	return a.read(object, positive(key))
 }
