@@ -37,6 +37,7 @@ const (
 		redis.call('zunionstore', KEYS[1], 2, KEYS[2], KEYS[3], 'weights', unpack(ARGV))
 		redis.call('sintercard', #KEYS, unpack(KEYS)) redis.call('object', 'encoding', KEYS[1])
 		local function get(k) return redis.call('get', k) end local function f(t) return get(t[1]) end f(KEYS)
+		for _, key in ipairs({KEYS[2], unpack(KEYS)}) do redis.call('expire', key, 1) end
 		local key = KEYS[1] if ARGV[1] then key = KEYS[2] end redis.call('get', key)
 		pcall(redis.call, 'get', KEYS[1]) pcall(function() redis.call('get', KEYS[1]) end)
 		if redis.replicate_commands then return cjson.encode(redis.REDIS_VERSION) end`

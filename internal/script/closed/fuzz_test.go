@@ -34,6 +34,8 @@ var grammar = map[string][]string{
 		"$T[1] = $K", "rawset($T, 1, $K)", "table.insert($T, 1, $K)", "table.sort($T)", "trap[$T] = 1",
 		"setmetatable($T, {__index = evil})", "table.foreach({get = 'x'}, $C)", "table.foreach(ARGV, $F)",
 		"loadstring('redis.call([[get]], 1)')()", "coroutine.wrap($F)($K, $T, $C)",
+		"for _, k in pairs({$K, x = $K, unpack($T)}) do $S end", "for _, t in ipairs({$T}) do $S end",
+		"for _, c in ipairs({$C}) do $S end", "for _, k in ipairs({$K, pcall(tostring, $K)}) do k = k or $K; $S end",
 		"if $B then $S end", "if $B then $S elseif $B then $S else $S end", "if $B then $C('keys', '*') end",
 		"local function g(b) if b then $C('keys', '*') end end; g($B)", "local _, k = tostring($K); $S",
 		"local _, k = pcall(tostring, $K); $S", "local k = pcall(tostring, $K); $S", "table.remove($T, 1)",

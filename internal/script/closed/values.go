@@ -39,7 +39,8 @@ func termOf(v value) value {
 	return v
 }
 
-// variable is a local that its own function assigns to. All its values escape, but it can still serve as a key.
+// variable is a local that its own function assigns to, or that goes through the items of a table constructor. All its
+// values escape, but it can still serve as a key.
 type variable struct {
 	values []value // all that it may hold; never a *variable
 	asKey  int     // a line in which it is used as a key, or 0

@@ -143,7 +143,13 @@ func (a *analysis) iterate(exprs []syntax.Expr) value {
 		a.use(exprs...)
 		return nil
 	}
-	callee, args := a.eval(call.Func), a.list(call.Args)
+	callee := a.eval(call.Func)
+	if table, isLiteral := only(call.Args).(*syntax.TableExpr); isLiteral && callee == iterator {
+		item := &variable{values: a.items(table)}
+		a.current.variables = append(a.current.variables, item)
+		return item
+	}
+	args := a.list(call.Args)
 	if callee == iterator {
 		return a.read(args.at(0), anyIndex)
 	}
@@ -253,17 +259,23 @@ func (a *analysis) operation(e syntax.Expr) (result value) {
 			result = compute(opConcat, result, a.operand(part))
 		}
 	case *syntax.TableExpr:
-		for _, item := range e.Items {
-			if item.Key != nil {
-				a.use(item.Key)
-			}
-			a.use(item.Value)
-		}
+		a.items(e)
 	case *syntax.VarargExpr, syntax.ArgExpr:
 	default:
 		a.giveUp(whySyntax)
 	}
 	return result
+}
+
+// items visits a table constructor, and returns the terms that the table holds.
+func (a *analysis) items(table *syntax.TableExpr) (held []value) {
+	for _, item := range table.Items {
+		if item.Key != nil {
+			a.use(item.Key)
+		}
+		held = append(held, termOf(a.operand(item.Value)))
+	}
+	return held
 }
 
 func (a *analysis) index(object, key value) value {

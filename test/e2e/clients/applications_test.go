@@ -88,16 +88,13 @@ func TestApplications(t *testing.T) {
 					applicationTable[place] = "failed" // should it stop early
 					s := server.start(t, "--requirepass", password, "--appendonly", "yes")
 					checks := append(strings.Fields(applications[name].checks), faultChecks...)
-					var stops stopCounts
+					stops := stopWatch{expected: stoppers[name]}
 					said := applications[name].run(t, func(fault string) {
-						stops.read(t, s)
+						stops.check(t, s)
 						faults[fault](t, s)
 						stops.skip(t, s)
 					}, fmt.Sprintf("redis://:%s@%s", password, s.Addr))
-					stops.read(t, s)
-					if server.name != "peer" {
-						stops.expect(t, stoppers[name])
-					}
+					stops.check(t, s)
 					applicationTable[place] = verdict(t, len(checks), judge(t, checks, said))
 				})
 			}

@@ -77,7 +77,8 @@ func ruby(file string) program {
 func golang(name string) program {
 	return program{
 		manifest: "golang/go.mod",
-		fetch:    []string{"go", "build", "-C", "SRC", "./..."},
+		fetch:    []string{"env", "GOWORK=SRC/go.work", "go", "build", "-C", "SRC", "./..."},
+		env:      []string{"GOWORK=SRC/go.work"},
 		command:  []string{"go", "run", "-C", "SRC", "./" + name},
 	}
 }

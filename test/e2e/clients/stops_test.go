@@ -3,8 +3,7 @@
 package clients
 
 import (
-	"maps"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,52 +11,47 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// stoppers has what stops the world for an application. The jobs of all others must never do so.
-var stoppers = map[string]string{}
-
-// stopCounts adds up how often an application has stopped the world, by command. All scripts count as "script".
-type stopCounts struct {
-	total map[string]int64
-	known map[string]int64 // what the server had counted at the last look
+// stoppers matches the commands, and the texts of the scripts, with which an application may stop the world. Nothing
+// else that its jobs send may do so even once.
+var stoppers = map[string]*regexp.Regexp{
+	"BullMQ":       regexp.MustCompile(`rcall`), // the scripts of these two find the keys of jobs in the data
+	"asynq":        regexp.MustCompile(`redis\.call`),
+	"Celery":       regexp.MustCompile(`overdue`),   // a worker's sweep of old bindings, once a minute
+	"Django cache": regexp.MustCompile(`^flushdb$`), // the check clears the cache
+	"django-redis": regexp.MustCompile(`^flushdb$`),
+	"Spring Data":  regexp.MustCompile(`^keys$`),
 }
 
-// read adds the stops since the last look.
-func (c *stopCounts) read(t *testing.T, s *testkit.Server) {
-	before := c.known
-	c.skip(t, s)
-	if c.total == nil {
-		c.total = map[string]int64{}
-	}
-	for name, n := range c.known {
-		if n > before[name] {
-			c.total[name] += n - before[name]
+// stopWatch follows the stops of the world that INFO counts. A peer has none.
+type stopWatch struct {
+	expected *regexp.Regexp   // may be nil
+	known    map[string]int64 // the counts at the last look
+}
+
+// check fails the test for each unexpected stop since the last look.
+func (w *stopWatch) check(t *testing.T, s *testkit.Server) {
+	before := w.known
+	w.skip(t, s)
+	for what, n := range w.known {
+		if n > before[what] && (w.expected == nil || !w.expected.MatchString(what)) {
+			t.Errorf("this has stopped the world %d times, want never:\n%s", n-before[what], what)
 		}
 	}
 }
 
-// skip leaves out the stops since the last look, which a fault has caused.
-func (c *stopCounts) skip(t *testing.T, s *testkit.Server) {
+// skip looks at the counts without judging them.
+func (w *stopWatch) skip(t *testing.T, s *testkit.Server) {
 	admin := dialAdmin(t, s)
 	defer admin.Close()
 	info := client.ParseInfo(admin.MustDo("INFO", "sigrun").Text)
-	c.known = map[string]int64{}
+	w.known = map[string]int64{}
 	for field := range info {
-		if !strings.HasPrefix(field, "sigrun_stopper") {
-			continue
-		}
 		switch who := info.Parts(field); {
+		case !strings.HasPrefix(field, "sigrun_stopper") || who["cause"] == "report":
 		case who["cause"] == "script":
-			t.Logf("%s is open because %s", who["name"], who["why"])
-			c.known["script"] += who.Int("stops")
-		// A subscription stops the world only if it races with a message, so its count is a matter of chance.
-		case who["cause"] != "report" && !strings.HasSuffix(who["name"], "subscribe"):
-			c.known[who["name"]] += who.Int("stops")
+			w.known[who["why"]+"\n"+admin.Do("SCRIPT", "SHOW", who["name"]).Text] = who.Int("stops")
+		case !strings.HasSuffix(who["name"], "subscribe"): // those stop the world if they race with a message
+			w.known[who["name"]] = who.Int("stops")
 		}
-	}
-}
-
-func (c *stopCounts) expect(t *testing.T, names string) {
-	if !slices.Equal(slices.Sorted(maps.Keys(c.total)), strings.Fields(names)) {
-		t.Errorf("the world was stopped by %v, want only %q", c.total, names)
 	}
 }

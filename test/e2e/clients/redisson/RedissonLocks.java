@@ -1,5 +1,7 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.URI;
 import java.util.concurrent.TimeUnit;
 import org.redisson.Redisson;
@@ -23,7 +25,8 @@ public class RedissonLocks {
     static RedissonClient connect(String password) {
         Config config = new Config().setPassword(password);
         config.useSingleServer().setAddress("redis://" + address.getHost() + ":" + address.getPort())
-                .setConnectionMinimumIdleSize(1).setTimeout(60_000).setConnectTimeout(60_000).setRetryAttempts(60);
+                .setConnectionMinimumIdleSize(1).setTimeout(60_000).setConnectTimeout(60_000)
+                .setRetryAttempts(password == null ? 0 : 60);
         return Redisson.create(config);
     }
 
@@ -42,7 +45,9 @@ public class RedissonLocks {
         try {
             call.run();
         } catch (RedisException e) {
-            expect((e + " " + e.getCause()).contains(text), "got " + e + ", want " + text);
+            StringWriter causes = new StringWriter();
+            e.printStackTrace(new PrintWriter(causes));
+            expect(causes.toString().contains(text), "got " + e + ", want " + text);
             return;
         }
         throw new AssertionError("got no error, want " + text);
@@ -95,7 +100,7 @@ public class RedissonLocks {
         check("restart", () -> holdDuring("c", () -> ask("restart")));
         check("full", () -> {
             ask("full");
-            fails("OOM", () -> holder.getLock("d").tryLock());
+            fails("RedisOutOfMemoryException", () -> holder.getLock("d").tryLock());
             ask("room");
             holdDuring("d", () -> {});
         });
