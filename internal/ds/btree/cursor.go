@@ -19,6 +19,9 @@ func (c *Cursor) Seek(h *offheap.Heap, t *Tree, rank int) {
 	}
 }
 
+// Ended reports whether c has passed either end of the tree.
+func (c *Cursor) Ended() bool { return c.ended }
+
 // Peek returns the key and the record of the element that c is on. There must be one.
 func (c *Cursor) Peek() (key uint64, r offheap.Ref) { return c.p.leaf.key(c.p.i), c.p.leaf.ref(c.p.i) }
 

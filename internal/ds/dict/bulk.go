@@ -25,6 +25,21 @@ func (d *Dict) Reserve(h *offheap.Heap, n int) {
 	atomic.StoreUint64(&d.dir.root, next.root)
 }
 
+// Fit rebuilds a table that has got far fewer records than Reserve has made room for.
+func (d *Dict) Fit(h *offheap.Heap, reserved int) {
+	if d.Len() >= reserved/4 {
+		return
+	}
+	var refs []offheap.Ref
+	for pos, more := uint64(0), true; more; more = pos != 0 {
+		refs, pos = d.Scan(h, pos, refs)
+	}
+	d.Clear(h)
+	for _, r := range refs {
+		d.Insert(h, Hash(At(h, r).Key()), r)
+	}
+}
+
 // batch is how many lookups FindEach prefetches together. A table of up to maxCachedRecords records is likely to be in
 // the CPU caches, so its keys are looked up one by one.
 const (

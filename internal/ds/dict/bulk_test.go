@@ -69,3 +69,16 @@ func compareTables(t *testing.T, h *offheap.Heap, a, b *Dict) {
 		}
 	}
 }
+
+func TestFitShrinksWhatReserveHasOverestimated(t *testing.T) {
+	const reserved = 100_000
+	h := heaptest.NewLoose(t)
+	var d Dict
+	d.Reserve(h, reserved)
+	r, _ := NewRecord(h, offheap.Values, Shape{Kind: KindKey, Expiry: -1}, []byte("only"))
+	d.Insert(h, Hash([]byte("only")), r)
+	d.Fit(h, reserved)
+	if err := d.Check(h); err != nil || d.Len() != 1 || d.Stats(h).Buckets != 1 {
+		t.Errorf("got %d records in %+v, %v; want one in one bucket", d.Len(), d.Stats(h), err)
+	}
+}

@@ -54,6 +54,7 @@ const (
 	entrySize   = 16
 	tagsOffset  = 50
 	chainOffset = 60 // this byte is 1 if the tenth ref links to an overflow child
+	countOffset = 62 // two bytes count the overflow children
 	childSlots  = 4
 	childSize   = 32
 	childTags   = 25
@@ -139,6 +140,8 @@ func childTagAt(c unsafe.Pointer, i int) *uint8 { return (*uint8)(unsafe.Add(c, 
 
 func chained(b unsafe.Pointer) *uint8 { return (*uint8)(unsafe.Add(b, chainOffset)) }
 
+func childCount(b unsafe.Pointer) *uint16 { return (*uint16)(unsafe.Add(b, countOffset)) }
+
 const (
 	lows  = 0x0101010101010101
 	highs = 0x8080808080808080
@@ -149,6 +152,14 @@ const (
 func matches(w uint64, tag uint8) uint64 {
 	x := w ^ uint64(tag)*lows
 	return (x - lows) &^ x & highs
+}
+
+// slotsWith returns a bit for each slot of bucket b whose tag matches. It has no branches, which would be unpredictable.
+func slotsWith(b unsafe.Pointer, tag uint8) uint {
+	const gather = 0x0002040810204081 // moves the high bit of each byte into the top byte
+	low := matches(*(*uint64)(unsafe.Add(b, tagsOffset)), tag) * gather >> 56
+	high := matches(*(*uint64)(unsafe.Add(b, tagsOffset+slots-8)), tag) * gather >> 62
+	return uint(low | high<<8)
 }
 
 // Pos is the position of a record in the table. Any Insert or Delete invalidates it.
@@ -180,15 +191,9 @@ func (d *Dict) Find(h *offheap.Heap, hash uint64, key []byte, p *Pos) bool {
 	e := d.dir.entryAt(h, i)
 	b := bucketIn(h, e, x)
 	tag := tagOf(x)
-	for m := matches(*(*uint64)(unsafe.Add(b, tagsOffset)), tag); m != 0; m &= m - 1 {
-		s := bits.TrailingZeros64(m) >> 3
+	for m := slotsWith(b, tag); m != 0; m &= m - 1 {
+		s := bits.TrailingZeros(m)
 		if at := refAt(b, s); At(h, loadRef(at)).hasKey(key) {
-			p.set(at, b, nil, d.dir.canonicalOf(i, e), s)
-			return true
-		}
-	}
-	for s := 8; s < slots; s++ {
-		if at := refAt(b, s); *tagAt(b, s) == tag && At(h, loadRef(at)).hasKey(key) {
 			p.set(at, b, nil, d.dir.canonicalOf(i, e), s)
 			return true
 		}
@@ -200,8 +205,8 @@ func (d *Dict) Find(h *offheap.Heap, hash uint64, key []byte, p *Pos) bool {
 func findChained(h *offheap.Heap, b unsafe.Pointer, tag uint8, key []byte, p *Pos, index uint64) bool {
 	for r := loadRef(refAt(b, slots-1)); r != 0; {
 		c := h.Ptr(r)
-		for s := range childSlots {
-			if *childTagAt(c, s) == tag && At(h, loadRef(refAt(c, s))).hasKey(key) {
+		for m := uint32(matches(uint64(*(*uint32)(unsafe.Add(c, childTags))), tag)); m != 0; m &= m - 1 {
+			if s := bits.TrailingZeros32(m) >> 3; At(h, loadRef(refAt(c, s))).hasKey(key) {
 				p.set(refAt(c, s), b, c, index, s)
 				return true
 			}
@@ -248,13 +253,10 @@ func growAt(i uint64, buckets int) int {
 
 // place stores r in a free slot of bucket b, adding an overflow child if necessary.
 func place(h *offheap.Heap, b unsafe.Pointer, tag uint8, r offheap.Ref) {
-	n := slots - int(*chained(b))
-	for s := range n {
-		if *tagAt(b, s) == 0 {
-			*tagAt(b, s) = tag
-			storeRef(refAt(b, s), r)
-			return
-		}
+	if s := bits.TrailingZeros(slotsWith(b, 0)); s < slots-int(*chained(b)) {
+		*tagAt(b, s) = tag
+		storeRef(refAt(b, s), r)
+		return
 	}
 	tenth := refAt(b, slots-1)
 	if *chained(b) != 0 {
@@ -281,6 +283,7 @@ func place(h *offheap.Heap, b unsafe.Pointer, tag uint8, r offheap.Ref) {
 		*chained(b) = 1
 	}
 	storeRef(tenth, cr)
+	*childCount(b)++
 }
 
 // Delete removes the record at p from the table. It does not free the record.
@@ -328,6 +331,7 @@ func (p *Pos) vacate(h *offheap.Heap) {
 	}
 	next := loadRef(unsafe.Add(c, childNext))
 	storeRef(tenth, next)
+	*childCount(p.bucket)--
 	if next == 0 {
 		*chained(p.bucket) = 0
 	}
@@ -414,14 +418,7 @@ func (d *Dict) staleEntry(h *offheap.Heap, x uint64) *entry {
 // PrefetchRecord starts loading the record in bucket that has the tag, or else the
 // bucket's first child, which it returns for PrefetchChild.
 func PrefetchRecord(s *offheap.Space, bucket unsafe.Pointer, tag uint8) (child unsafe.Pointer) {
-	m := matches(*(*uint64)(unsafe.Add(bucket, tagsOffset)), tag)
-	slot := bits.TrailingZeros64(m) >> 3
-	if m == 0 {
-		slot = slots - 2
-		if *tagAt(bucket, slot) != tag {
-			slot++
-		}
-	}
+	slot := bits.TrailingZeros(slotsWith(bucket, tag) | 1<<(slots-1))
 	r := loadRef(refAt(bucket, slot))
 	p := s.Ptr(r)
 	if slot == slots-1 && *chained(bucket) != 0 {
@@ -470,12 +467,13 @@ func freeChildren(h *offheap.Heap, bucket unsafe.Pointer) {
 	}
 }
 
+// usedSlots returns a bit for each slot of bucket b that holds a record.
+func usedSlots(b unsafe.Pointer) uint { return slotsWith(b, 0) ^ (1<<slots - 1) }
+
 // appendRefs appends the records of bucket b.
 func appendRefs(h *offheap.Heap, b unsafe.Pointer, dst []offheap.Ref) []offheap.Ref {
-	for s := range slots - int(*chained(b)) {
-		if *tagAt(b, s) != 0 {
-			dst = append(dst, loadRef(refAt(b, s)))
-		}
+	for m := usedSlots(b); m != 0; m &= m - 1 {
+		dst = append(dst, loadRef(refAt(b, bits.TrailingZeros(m))))
 	}
 	if *chained(b) == 0 {
 		return dst

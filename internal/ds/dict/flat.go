@@ -109,6 +109,7 @@ func (d *Dict) fillBucket(h *offheap.Heap, run []hashed) {
 		}
 		storeRef(unsafe.Add(c, childNext), loadRef(tenth))
 		storeRef(tenth, cr)
+		*childCount(b)++
 	}
 }
 

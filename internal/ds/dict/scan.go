@@ -76,13 +76,7 @@ func (d *Dict) Stats(h *offheap.Heap) (s Stats) {
 		s.Buckets += e.buckets()
 		base := h.Ptr(e.ref())
 		for b := range e.buckets() {
-			bucket := addBucket(base, b)
-			n := 0
-			if *chained(bucket) != 0 {
-				for r := loadRef(refAt(bucket, slots-1)); r != 0; r = loadRef(unsafe.Add(h.Ptr(r), childNext)) {
-					n++
-				}
-			}
+			n := int(*childCount(addBucket(base, b)))
 			s.Children += n
 			s.LongestChain = max(s.LongestChain, n)
 		}

@@ -1,7 +1,6 @@
 package dict
 
 import (
-	"math/bits"
 	"unsafe"
 
 	"sigrun/internal/base/rng"
@@ -30,65 +29,41 @@ func NewRecord(h *offheap.Heap, p offheap.Purpose, s Shape, key []byte) (offheap
 // PrefetchRef prefetches record r.
 func PrefetchRef(h *offheap.Heap, r offheap.Ref) { offheap.Prefetch(h.Ptr(r)) }
 
-// Random returns a uniformly random record; the table must not be empty. It looks at
-// about three directory entries and half a segment.
+// ticketsPerBucket is the number of lottery tickets per bucket in Random. With random hashes, fewer than one bucket in
+// a million has more records.
+const ticketsPerBucket = 32
+
+// Random returns a uniformly random record; the table must not be empty. It looks at about four buckets.
+//
+// It samples by rejection. Each directory entry owns the same number of lottery tickets, and the buckets of a segment
+// share the first tickets of its entries. The records of a bucket hold its first tickets.
 func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
-	if d.dir.depth() == 0 { // one segment, which may hold a few records only
-		_, e := d.dir.canonical(h, 0)
-		return nthOf(h, e, int(src.Uint64n(uint64(e.count()))))
-	}
 	for {
 		x := src.Uint64()
 		i, e := d.dir.canonical(h, d.dir.index(x))
-		// Rejection sampling: each directory entry owns the same number of lottery tickets, and a segment's records
-		// hold the first tickets of its entries. Draw again if no record holds this ticket.
-		first := d.dir.index(x) - i
-		ticket := int(first*ticketsPerEntry + x%ticketsPerEntry)
-		if room := ticketsPerEntry << (d.dir.depth() - e.depth()); e.count() > room {
-			ticket = int(src.Uint64n(uint64(e.count()))) // only if hashes collide on purpose
+		b, ticket := (d.dir.index(x)-i)*maxBuckets+x/ticketsPerBucket%maxBuckets, x%ticketsPerBucket
+		if d.dir.depth() == 0 { // one segment, which may be small
+			b = x >> 32 * uint64(e.buckets()) >> 32
 		}
-		if ticket < e.count() {
-			return nthOf(h, e, ticket)
+		if int(b) >= e.buckets() {
+			continue
 		}
-	}
-}
-
-// ticketsPerEntry is the number of lottery tickets per directory entry in Random. It exceeds the record count of any
-// segment whose hashes are random.
-const ticketsPerEntry = 512
-
-// nthOf is record n of the segment of e, counted from 0 through its buckets.
-func nthOf(h *offheap.Heap, e *entry, n int) offheap.Ref {
-	base := h.Ptr(e.ref())
-	for b := range e.buckets() {
-		bucket := addBucket(base, b)
-		if *chained(bucket) == 0 {
-			if k := taken(bucket); n >= k {
-				n -= k
-				continue
+		bucket := addBucket(h.Ptr(e.ref()), int(b))
+		if e.buckets() > 1 && *chained(bucket) == 0 {
+			if usedSlots(bucket)>>ticket&1 != 0 {
+				return loadRef(refAt(bucket, int(ticket)))
 			}
+			continue
 		}
-		var room [4 * slots]offheap.Ref
+		var room [ticketsPerBucket]offheap.Ref
 		refs := appendRefs(h, bucket, room[:0])
-		if n < len(refs) {
-			return refs[n]
+		if len(refs) == d.Len() || len(refs) > ticketsPerBucket {
+			ticket = src.Uint64n(uint64(len(refs)))
 		}
-		n -= len(refs)
-	}
-	panic("BUG: a segment holds fewer records than it counts")
-}
-
-// taken is how many slots of a bucket without children are in use.
-func taken(bucket unsafe.Pointer) int {
-	w := *(*uint64)(unsafe.Add(bucket, tagsOffset))
-	const low7 = highs - lows // 0x7f in each byte
-	n := bits.OnesCount64((w&^highs + low7 | w) & highs)
-	for s := 8; s < slots; s++ {
-		if *tagAt(bucket, s) != 0 {
-			n++
+		if int(ticket) < len(refs) {
+			return refs[ticket]
 		}
 	}
-	return n
 }
 
 // TableBytes returns the size of the table without its records. The result is exact for up to 64 segments, and
@@ -116,13 +91,7 @@ func (d *Dict) TableBytes(h *offheap.Heap) int {
 func children(h *offheap.Heap, e *entry) (n int) {
 	base := h.Ptr(e.ref())
 	for b := range e.buckets() {
-		bucket := addBucket(base, b)
-		if *chained(bucket) == 0 {
-			continue
-		}
-		for r := loadRef(refAt(bucket, slots-1)); r != 0; r = loadRef(unsafe.Add(h.Ptr(r), childNext)) {
-			n++
-		}
+		n += int(*childCount(addBucket(base, b)))
 	}
 	return n
 }

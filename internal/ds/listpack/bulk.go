@@ -99,3 +99,26 @@ func Split(dst, lp []byte, p Pos, n int) []byte {
 	binary.LittleEndian.PutUint16(out[4:], uint16(min(n, unknownCount)))
 	return dst
 }
+
+// DeleteAt removes n entries at each of the positions, in one pass. The positions must ascend, and the entries must
+// exist and not overlap.
+func DeleteAt(lp []byte, positions []Pos, n int) []byte {
+	from, to := HeaderSize, HeaderSize // what is kept from lp[from:] moves to lp[to:]
+	for _, p := range positions {
+		end := offset(lp, Skip(lp, p, n))
+		to += copy(lp[to:], lp[from:p])
+		from = end
+	}
+	to += copy(lp[to:], lp[from:Bytes(lp)])
+	binary.LittleEndian.PutUint32(lp, uint32(to))
+	addCount(lp, -n*len(positions))
+	return lp[:to]
+}
+
+// AppendPositions appends the position of the first entry, jumps over skip entries, appends the next, and so on.
+func AppendPositions(dst []Pos, lp []byte, skip int) []Pos {
+	for p := First(lp); p != End; p = Skip(lp, p, 1+skip) {
+		dst = append(dst, p)
+	}
+	return dst
+}

@@ -69,3 +69,15 @@ func TestOverwrite(t *testing.T) {
 		}
 	}
 }
+
+// Other programs may store the text of an integer as a string.
+func TestRepeatsSeesAnIntegerInBothForms(t *testing.T) {
+	lp := Append(Append(New(), []byte("1x")), []byte("12"))
+	if Repeats(lp, 0) {
+		t.Fatal("different entries count as equal")
+	}
+	lp[HeaderSize+2] = '2'
+	if !Repeats(lp, 0) {
+		t.Error("the string 12 and the integer 12 count as different")
+	}
+}

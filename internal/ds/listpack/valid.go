@@ -14,6 +14,10 @@ func Valid(b []byte, deep bool) bool {
 	}
 	n, off := 0, HeaderSize
 	for ; b[off] != terminator; n++ {
+		if size := int(shortSizes[b[off]]); size > 0 && size < len(b)-off && int(b[off+size-1]) == size-1 {
+			off += size
+			continue
+		}
 		next, ok := validEntry(b[:len(b)-1], off)
 		if !ok {
 			return false
