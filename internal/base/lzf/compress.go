@@ -32,17 +32,31 @@ func (c *Compressor) Append(dst, src []byte, maxLen int) ([]byte, bool) {
 		return dst, false
 	}
 	c.reserve(len(src))
-	w := run{out: dst, limit: len(dst) + maxLen}
-	w.open()
-	pos, ok := c.encode(&w, src)
-	if !ok || len(w.out)+3 > w.limit {
-		return dst, false
+	base := c.base
+	c.base += uint32(len(src))
+	out, limit := dst, len(dst)+maxLen
+	for from := 0; ; { // src[from:] is not written yet
+		room := limit - len(out)
+		pos, ref := c.nextRepeat(src, base, from, from+min(room, len(src)))
+		literals := literalsSize(pos - from)
+		if ref == 0 {
+			// The reference compressor wants room for a control byte and three more, whatever is left to write.
+			if literals+controlByteFor(pos-from)+3 > room {
+				return dst, false
+			}
+			return appendLiterals(out, src[from:]), true
+		}
+		if literals+4 >= room {
+			return dst, false
+		}
+		n := matchLen(src, ref, pos)
+		out = appendRepeat(appendLiterals(out, src[from:pos]), pos-ref, n)
+		from = pos + n
+		if from < len(src)-2 { // of the positions inside the repeat only the last two are remembered
+			c.table[hash3(src[from-2:])] = base + uint32(from-2)
+			c.table[hash3(src[from-1:])] = base + uint32(from-1)
+		}
 	}
-	for ; pos < len(src); pos++ {
-		w.literal(src[pos])
-	}
-	w.close()
-	return w.out, true
 }
 
 // reserve makes every slot of the table read as empty for n positions to come.
@@ -53,50 +67,30 @@ func (c *Compressor) reserve(n int) {
 	}
 }
 
-// encode writes all of src but its last bytes, which can start no repeat. It
-// returns the position reached, or false when the output has no room.
-func (c *Compressor) encode(w *run, src []byte) (int, bool) {
-	base := c.base
-	c.base += uint32(len(src))
-	pos, last := 0, len(src)-2
-	for pos < last {
-		slot := &c.table[hash3(src[pos:])]
+// nextRepeat returns the first position from pos on whose three bytes were seen before, and where. It remembers the
+// positions that it passes. ref is 0 if it has reached end, or the last two bytes of src, which can start no repeat.
+func (c *Compressor) nextRepeat(src []byte, base uint32, pos, end int) (at, ref int) {
+	end = min(end, len(src)-2)
+	if pos >= end {
+		return pos, 0
+	}
+	three := uint32(src[pos])<<8 | uint32(src[pos+1])
+	for ; pos < end; pos++ {
+		three = three<<8&0xffffff | uint32(src[pos+2])
+		slot := &c.table[hashOf(three)]
 		ref := int(int64(*slot) - int64(base))
 		*slot = base + uint32(pos)
-		if ref <= 0 || pos-ref > maxDistance || !equal3(src[ref:], src[pos:]) {
-			if len(w.out) >= w.limit {
-				return 0, false
-			}
-			w.literal(src[pos])
-			pos++
-			continue
+		if ref > 0 && pos-ref <= maxDistance && binary.BigEndian.Uint32(src[ref:])>>8 == three {
+			return pos, ref
 		}
-		if !w.fitsRepeat() {
-			return 0, false
-		}
-		n := matchLen(src, ref, pos)
-		w.repeat(pos-ref, n)
-		pos += n
-		if pos >= last {
-			break
-		}
-		// Of the positions inside the repeat only the last two are remembered.
-		c.table[hash3(src[pos-2:])] = base + uint32(pos-2)
-		c.table[hash3(src[pos-1:])] = base + uint32(pos-1)
 	}
-	return pos, true
+	return pos, 0
 }
 
-// hash3 is the reference compressor's hash of three bytes.
-func hash3(p []byte) uint32 {
-	_ = p[2]
-	h := uint32(p[0])<<16 | uint32(p[1])<<8 | uint32(p[2])
-	return (h>>8 - h*5) & (tableSize - 1)
-}
+// hashOf is the reference compressor's hash of three bytes, of which the first is the highest.
+func hashOf(three uint32) uint16 { return uint16(three>>8 - three*5) }
 
-func equal3(a, b []byte) bool {
-	return a[2] == b[2] && a[1] == b[1] && a[0] == b[0]
-}
+func hash3(p []byte) uint16 { return hashOf(uint32(p[2]) | uint32(p[1])<<8 | uint32(p[0])<<16) }
 
 // matchLen returns the length of the match between pos and ref, whose first three bytes are known to be equal. Like the
 // reference compressor, it excludes the last two bytes of the input, except that a resulting limit of 17 or 18 bytes is
@@ -121,56 +115,26 @@ func matchLen(src []byte, ref, pos int) int {
 	return n
 }
 
-// run writes instructions. Its last bytes are an open literal run: a control
-// byte, filled in when the run closes, and lit literals.
-type run struct {
-	out   []byte
-	limit int // maximum length of out
-	lit   int
-}
+// literalsSize is how many bytes appendLiterals appends for n literals.
+func literalsSize(n int) int { return n + (n+maxLiteral-1)/maxLiteral }
 
-// open starts a literal run by reserving its control byte.
-func (w *run) open() {
-	w.out = append(w.out, 0)
-	w.lit = 0
-}
+// controlByteFor is 1 if a literal after n others would need a new control byte.
+func controlByteFor(n int) int { return literalsSize(n+1) - literalsSize(n) - 1 }
 
-// close ends the literal run, or removes it if it is empty.
-func (w *run) close() {
-	if w.lit == 0 {
-		w.out = w.out[:len(w.out)-1]
-		return
+func appendLiterals(out, literals []byte) []byte {
+	for len(literals) > 0 {
+		n := min(len(literals), maxLiteral)
+		out = append(append(out, byte(n-1)), literals[:n]...)
+		literals = literals[n:]
 	}
-	w.out[len(w.out)-w.lit-1] = byte(w.lit - 1)
+	return out
 }
 
-func (w *run) literal(b byte) {
-	w.out = append(w.out, b)
-	w.lit++
-	if w.lit == maxLiteral {
-		w.close()
-		w.open()
-	}
-}
-
-// fitsRepeat reports whether a repeat and the control byte after it have room.
-func (w *run) fitsRepeat() bool {
-	used := len(w.out)
-	if w.lit == 0 {
-		used-- // close will remove the empty literal run
-	}
-	return used+4 < w.limit
-}
-
-// repeat ends the literal run, copies n bytes from distance back, and opens
-// the next run.
-func (w *run) repeat(distance, n int) {
-	w.close()
+// appendRepeat appends the instruction that copies n bytes from distance back.
+func appendRepeat(out []byte, distance, n int) []byte {
 	d, l := distance-1, n-2
 	if l < 7 {
-		w.out = append(w.out, byte(d>>8)|byte(l<<5), byte(d))
-	} else {
-		w.out = append(w.out, byte(d>>8)|7<<5, byte(l-7), byte(d))
+		return append(out, byte(d>>8)|byte(l<<5), byte(d))
 	}
-	w.open()
+	return append(out, byte(d>>8)|7<<5, byte(l-7), byte(d))
 }

@@ -3,6 +3,7 @@ package lzf
 import (
 	"bytes"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"testing"
 
@@ -193,4 +194,65 @@ func BenchmarkDecompress(b *testing.B) {
 	for b.Loop() {
 		out, _ = Append(out[:0], packed, len(src))
 	}
+}
+
+// naiveCompress makes the choices of the reference compressor, one byte at a time.
+func naiveCompress(src []byte, maxLen int) (out []byte, ok bool) {
+	seen := map[uint16]int{}
+	out, control := []byte{0}, 0 // out[control] counts the open run of literals
+	literal := func(b byte) {
+		out = append(out, b)
+		out[control] = byte(len(out) - control - 2)
+		if out[control] == maxLiteral-1 {
+			out, control = append(out, 0), len(out)
+		}
+	}
+	closeRun := func() {
+		if control == len(out)-1 {
+			out = out[:control]
+		}
+	}
+	pos := 0
+	for pos < len(src)-2 {
+		ref := seen[hash3(src[pos:])]
+		seen[hash3(src[pos:])] = pos
+		if ref == 0 || pos-ref > maxDistance || !bytes.Equal(src[ref:ref+3], src[pos:pos+3]) {
+			literal(src[pos])
+			pos++
+			continue
+		}
+		closeRun()
+		if len(out)+4 >= maxLen {
+			return nil, false
+		}
+		n := matchLen(src, ref, pos)
+		out = append(appendRepeat(out, pos-ref, n), 0)
+		control, pos = len(out)-1, pos+n
+		for i := pos - 2; i < pos && pos < len(src)-2; i++ {
+			seen[hash3(src[i:])] = i
+		}
+	}
+	if len(out)+3 > maxLen {
+		return nil, false
+	}
+	for _, b := range src[pos:] {
+		literal(b)
+	}
+	closeRun()
+	return out, true
+}
+
+func TestAgainstBytewiseCompression(t *testing.T) {
+	var c Compressor
+	rapid.Check(t, func(t *rapid.T) {
+		noise := rapid.SliceOfN(rapid.Byte(), 1, 100)
+		src := slices.Concat(noise.Draw(t, "head"), repetitive(t), noise.Draw(t, "tail"))
+		whole, _ := naiveCompress(src, 2*len(src)+10)
+		for maxLen := max(len(whole)-3, 1); maxLen < len(whole)+6; maxLen++ {
+			want, fits := naiveCompress(src, maxLen)
+			if got, ok := c.Append(nil, src, maxLen); ok != fits || !bytes.Equal(got, want) {
+				t.Fatalf("in %d bytes: got %x, %t, want %x, %t", maxLen, got, ok, want, fits)
+			}
+		}
+	})
 }
