@@ -15,6 +15,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sync"
 
 	"sigrun/internal/ds/btree"
 	"sigrun/internal/ds/listpack"
@@ -98,24 +99,14 @@ func (a Array) SetNext(index uint64) { a.put(nextField, index) }
 
 // Get returns the value at index.
 func (a Array) Get(index uint64) (v Value, ok bool) {
-	if index >= a.Length() {
-		return v, false
-	}
-	c, ok := a.chunks().floor(index)
-	if !ok {
-		return v, false
-	}
-	p, ok := c.find(index)
-	if !ok {
-		return v, false
-	}
-	return listpack.Get(c.pack, p), true
+	w := a.Walker()
+	return w.Get(index)
 }
 
 // Set stores a copy of v at index, and reports whether the index was unused. The index is at most MaxIndex. v has at
 // most MaxValue bytes, and must not point into this array.
 func (a Array) Set(index uint64, v Value) (added bool) {
-	added = a.chunks().set(element{index, v})
+	added = a.chunks().set(Element{index, v})
 	if added {
 		a.add(countField, 1)
 		a.put(lengthField, max(a.Length(), index+1))
@@ -129,15 +120,16 @@ const minRun = 16
 // SetAll stores copies of texts at consecutive indexes, starting at first.
 func (a Array) SetAll(first uint64, texts [][]byte) {
 	if len(texts) < minRun || first < a.Length() {
+		w := a.Walker()
 		for i, text := range texts {
-			a.Set(first+uint64(i), listpack.TextEntry(text))
+			w.Set(first+uint64(i), listpack.TextEntry(text))
 		}
 		return
 	}
-	var room [maxElements]element
+	var room [maxElements]Element
 	for run := range slices.Chunk(texts, maxElements) {
 		for i, text := range run {
-			room[i] = element{first + uint64(i), listpack.TextEntry(text)}
+			room[i] = Element{first + uint64(i), listpack.TextEntry(text)}
 		}
 		a.extend(room[:len(run)])
 		first += uint64(len(run))
@@ -145,11 +137,11 @@ func (a Array) SetAll(first uint64, texts [][]byte) {
 }
 
 // extend adds elements as new chunks. Their indexes must be ascending, and at least Length.
-func (a Array) extend(elements []element) {
+func (a Array) extend(elements []Element) {
 	if n := len(elements); n > 0 {
 		a.chunks().store(elements)
 		a.add(countField, n)
-		a.put(lengthField, elements[n-1].index+1)
+		a.put(lengthField, elements[n-1].Index+1)
 	}
 }
 
@@ -185,18 +177,72 @@ func (a Array) Range(from, to uint64) iter.Seq2[uint64, Value] {
 
 // each calls yield for the elements between two indexes, in the order of Range. It returns false if yield did.
 func (a Array) each(from, to uint64, yield func(uint64, Value) bool) bool {
-	var room [maxElements]element
-	low, high := min(from, to), max(from, to)
-	for c := range a.chunks().between(from, to) {
-		elements := c.appendElements(room[:0])
-		if from > to {
-			slices.Reverse(elements)
-		}
-		for _, e := range elements {
-			if low <= e.index && e.index <= high && !yield(e.index, e.value) {
+	return a.eachBatch(from, to, func(elements []Element) bool {
+		for i := range elements {
+			if !yield(elements[i].Index, elements[i].Value) {
 				return false
 			}
 		}
+		return true
+	})
+}
+
+// Batches is like Range, but yields some elements at a time. A batch is valid until the next.
+func (a Array) Batches(from, to uint64) iter.Seq[[]Element] {
+	return func(yield func([]Element) bool) { a.eachBatch(from, to, yield) }
+}
+
+// eachBatch is to Batches what each is to Range.
+func (a Array) eachBatch(from, to uint64, yield func([]Element) bool) (more bool) {
+	room := batchRooms.Get().(*[maxElements]Element)
+	low, high := min(from, to), max(from, to)
+	more = true
+	a.chunks().each(from, to, func(c chunk) bool {
+		elements := c.appendElements(room[:0])
+		for len(elements) > 0 && elements[0].Index < low {
+			elements = elements[1:]
+		}
+		for len(elements) > 0 && elements[len(elements)-1].Index > high {
+			elements = elements[:len(elements)-1]
+		}
+		if from > to {
+			slices.Reverse(elements)
+		}
+		more = yield(elements)
+		return more
+	})
+	batchRooms.Put(room)
+	return more
+}
+
+// batchRooms holds the batches, which cannot be on the stack because an unknown function gets them.
+var batchRooms = sync.Pool{New: func() any { return new([maxElements]Element) }}
+
+// Runs yields the used indexes from low to high, as the first and the last of some consecutive ones. It does not read
+// the values of dense chunks.
+func (a Array) Runs(low, high uint64) iter.Seq2[uint64, uint64] {
+	return func(yield func(first, last uint64) bool) {
+		clipped := func(first, last uint64) bool {
+			return last < low || first > high || yield(max(first, low), min(last, high))
+		}
+		if n := a.Length(); n == uint64(a.Count()) { // no gaps
+			if n > 0 {
+				clipped(0, n-1)
+			}
+			return
+		}
+		for c := range a.chunks().between(low, high) {
+			if c.dense() {
+				if !clipped(c.first, c.last()) {
+					return
+				}
+				continue
+			}
+			for p := listpack.First(c.pack); p != listpack.End; p = listpack.Skip(c.pack, p, 2) {
+				if offset, _ := listpack.GetInt(c.pack, p); !clipped(c.first+uint64(offset), c.first+uint64(offset)) {
+					return
+				}
+			}
+		}
 	}
-	return true
 }

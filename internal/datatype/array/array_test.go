@@ -84,6 +84,15 @@ func (m *model) indexes() []uint64 { return slices.Sorted(maps.Keys(m.want)) }
 
 func (m *model) compare(from, to uint64) {
 	want := slices.DeleteFunc(m.indexes(), func(i uint64) bool { return i < min(from, to) || i > max(from, to) })
+	var used []uint64
+	for first, last := range m.array().Runs(min(from, to), max(from, to)) {
+		for i := range last - first + 1 {
+			used = append(used, first+i)
+		}
+	}
+	if !slices.Equal(used, want) {
+		m.t.Fatalf("the runs between %d and %d have %v, want %v", from, to, used, want)
+	}
 	if from > to {
 		slices.Reverse(want)
 	}
@@ -234,6 +243,17 @@ func TestModel(t *testing.T) {
 				for i := range n {
 					m.want[first+i] = text
 				}
+			},
+			"walk": func(t *rapid.T) {
+				w, some := m.array().Walker(), rapid.SliceOfN(rapid.SampledFrom(texts), 1, 3).Draw(t, "texts")
+				run(t, func(index uint64) {
+					text, exists := m.want[index]
+					if v, ok := w.Get(index); ok != exists || textOf(v) != text {
+						t.Fatalf("Get(%d) = %.20q, %t, want %.20q, %t", index, textOf(v), ok, text, exists)
+					}
+					m.want[index] = some[index%uint64(len(some))]
+					w.Set(index, listpack.TextEntry([]byte(m.want[index])))
+				})
 			},
 			"delete":       func(t *rapid.T) { run(t, func(index uint64) { m.delete(index, index) }) },
 			"delete range": func(t *rapid.T) { m.delete(anyIndex.Draw(t, "from"), anyIndex.Draw(t, "to")) },

@@ -1,6 +1,8 @@
 package array
 
 import (
+	"slices"
+
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 )
@@ -19,10 +21,10 @@ const (
 	maxBytes    = 2048            // size limit of a chunk with more than one element
 )
 
-// element is a value with its index.
-type element struct {
-	index uint64
-	value Value
+// Element is a value with its index.
+type Element struct {
+	Index uint64
+	Value Value
 }
 
 // chunk is a view of a chunk, or a copy on the Go heap.
@@ -60,7 +62,7 @@ func (c chunk) find(index uint64) (p listpack.Pos, found bool) {
 		if want >= uint64(c.count()) {
 			return listpack.End, false
 		}
-		return listpack.Skip(c.pack, listpack.HeaderSize, 1+int(want)), true
+		return listpack.Seek(c.pack, 1+int(want)), true
 	}
 	for p = listpack.HeaderSize; p != listpack.End; {
 		offset, valueAt := listpack.GetInt(c.pack, p)
@@ -75,23 +77,31 @@ func (c chunk) find(index uint64) (p listpack.Pos, found bool) {
 	return p, false
 }
 
+// startOf returns the position of the first entry of the first element at or after index, or End. The index is above
+// c.first.
+func (c chunk) startOf(index uint64) listpack.Pos {
+	p, found := c.find(index)
+	if found && !c.dense() {
+		return listpack.Prev(c.pack, p)
+	}
+	return p
+}
+
 // appendElements appends all elements in order. Their texts are views of the chunk.
-func (c chunk) appendElements(dst []element) []element {
-	dense := c.dense()
+func (c chunk) appendElements(dst []Element) []Element {
+	from, dense := len(dst), c.dense()
+	dst = slices.Grow(dst, c.count())[:from+c.count()]
 	_, p := listpack.GetInt(c.pack, listpack.HeaderSize)
-	for offset := int64(0); ; {
-		e := element{index: c.first + uint64(offset)}
-		e.value, p = listpack.GetNext(c.pack, p)
-		dst = append(dst, e)
-		switch {
-		case p == listpack.End:
-			return dst
-		case dense:
-			offset++
-		default:
+	for i := range dst[from:] {
+		offset := int64(i)
+		if !dense && i > 0 {
 			offset, p = listpack.GetInt(c.pack, p)
 		}
+		e := &dst[from+i]
+		e.Index = c.first + uint64(offset)
+		e.Value, p = listpack.GetNext(c.pack, p)
 	}
+	return dst
 }
 
 // fills reports whether c exceeds 1/n of the entry limit or the byte limit of a chunk.
@@ -106,12 +116,12 @@ func itemOf(v Value) listpack.Item {
 	return listpack.ItemOf(v.Bytes())
 }
 
-func consecutive(elements []element) bool {
-	return elements[len(elements)-1].index-elements[0].index == uint64(len(elements)-1)
+func consecutive(elements []Element) bool {
+	return elements[len(elements)-1].Index-elements[0].Index == uint64(len(elements)-1)
 }
 
 // measure returns the bytes of a chunk of these elements, and whether it would be within the limits.
-func measure(elements []element) (size int, fits bool) {
+func measure(elements []Element) (size int, fits bool) {
 	dense := consecutive(elements)
 	size, entries := listpack.EmptySize, 2*len(elements)
 	if dense {
@@ -119,17 +129,17 @@ func measure(elements []element) (size int, fits bool) {
 		entries = 1 + len(elements)
 	}
 	for _, e := range elements {
-		item := itemOf(e.value)
+		item := itemOf(e.Value)
 		size += item.Size()
 		if !dense {
-			size += listpack.IntSize(int64(e.index - elements[0].index))
+			size += listpack.IntSize(int64(e.Index - elements[0].Index))
 		}
 	}
 	return size, len(elements) == 1 || entries <= maxEntries && size <= maxBytes
 }
 
 // encode writes a chunk into block, which has the size that measure returns.
-func encode(block []byte, elements []element) {
+func encode(block []byte, elements []Element) {
 	w := listpack.Write(listpack.AppendEmpty(block[:0]))
 	dense := consecutive(elements)
 	if dense {
@@ -137,12 +147,12 @@ func encode(block []byte, elements []element) {
 	}
 	for _, e := range elements {
 		if !dense {
-			w.Int(int64(e.index - elements[0].index))
+			w.Int(int64(e.Index - elements[0].Index))
 		}
-		if e.value.IsInt {
-			w.Int(e.value.Int)
+		if e.Value.IsInt {
+			w.Int(e.Value.Int)
 		} else {
-			w.Text(e.value.Bytes())
+			w.Text(e.Value.Bytes())
 		}
 	}
 	w.Close()

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"sigrun/internal/ds/btree"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 )
@@ -57,40 +58,48 @@ func (m chunkMap) end() uint64 {
 
 // between yields the chunks that may have elements of Array.Range, in its direction.
 func (m chunkMap) between(from, to uint64) iter.Seq[chunk] {
-	return func(yield func(chunk) bool) {
-		if m.a.Count() == 0 {
+	return func(yield func(chunk) bool) { m.each(from, to, yield) }
+}
+
+func (m chunkMap) each(from, to uint64, yield func(chunk) bool) {
+	if m.a.Count() == 0 {
+		return
+	}
+	rank := m.a.tree().Below(m.a.heap, min(from, MaxIndex)+1) - 1
+	if from <= to {
+		rank = max(rank, 0)
+	}
+	var at btree.Cursor
+	var passed [1]offheap.Ref
+	for at.Seek(m.a.heap, m.a.tree(), rank); !at.Ended(); {
+		c, _ := m.open(at.Peek())
+		switch {
+		case from <= to && c.first <= to && yield(c):
+			at.Forward(m.a.heap, passed[:])
+		case from > to && yield(c) && c.first > to:
+			at.Backward(m.a.heap, passed[:])
+		default:
 			return
-		}
-		if from <= to {
-			c, ok := m.nearest(from)
-			for ok && c.first <= to && yield(c) {
-				c, ok = m.after(c)
-			}
-			return
-		}
-		c, ok := m.floor(from)
-		for ok && yield(c) && c.first > to {
-			c, ok = m.before(c)
 		}
 	}
 }
 
 // set stores e, and reports whether its index was unused.
-func (m chunkMap) set(e element) (added bool) {
-	c, ok := m.nearest(e.index)
+func (m chunkMap) set(e Element) (added bool) {
+	c, ok := m.nearest(e.Index)
 	if !ok {
-		m.store([]element{e})
+		m.store([]Element{e})
 		return true
 	}
-	if e.index < c.first {
+	if e.Index < c.first {
 		return m.repack(c, e)
 	}
-	p, found := c.find(e.index)
-	if found && m.overwrite(c, p, e.value) || !found && m.insert(c, p, e) {
+	p, found := c.find(e.Index)
+	if found && m.overwrite(c, p, e.Value) || !found && m.insert(c, p, e) {
 		return !found
 	}
-	if isFull := c.dense() && e.index == c.last()+1; isFull { // or e would have been appended
-		m.store([]element{e})
+	if isFull := c.dense() && e.Index == c.last()+1; isFull { // or e would have been appended
+		m.store([]Element{e})
 		return true
 	}
 	return m.repack(c, e)
@@ -108,15 +117,15 @@ func (m chunkMap) overwrite(c chunk, p listpack.Pos, v Value) bool {
 }
 
 // insert adds e before p, and reports whether c had room for it in its present form.
-func (m chunkMap) insert(c chunk, p listpack.Pos, e element) bool {
-	item, offset := itemOf(e.value), listpack.ItemOfInt(int64(e.index-c.first))
+func (m chunkMap) insert(c chunk, p listpack.Pos, e Element) bool {
+	item, offset := itemOf(e.Value), listpack.ItemOfInt(int64(e.Index-c.first))
 	size, entries := len(c.pack)+item.Size(), listpack.Len(c.pack)+1
 	dense := c.dense()
 	if !dense {
 		size += offset.Size()
 		entries++
 	}
-	leavesGap := dense && e.index != c.last()+1
+	leavesGap := dense && e.Index != c.last()+1
 	if leavesGap || size > maxBytes || entries > maxEntries {
 		return false
 	}
@@ -181,12 +190,12 @@ func (m chunkMap) free(c chunk) {
 
 // repack stores e by re-encoding c or adding a chunk, and reports whether its index was unused. It handles elements
 // that change the form of c, its first index, or the number of chunks.
-func (m chunkMap) repack(c chunk, e element) (added bool) {
-	var room [maxElements + 1]element
+func (m chunkMap) repack(c chunk, e Element) (added bool) {
+	var room [maxElements + 1]Element
 	elements := c.appendElements(room[:0])
-	i := slices.IndexFunc(elements, func(old element) bool { return old.index >= e.index })
+	i := slices.IndexFunc(elements, func(old Element) bool { return old.Index >= e.Index })
 	switch {
-	case i >= 0 && elements[i].index == e.index:
+	case i >= 0 && elements[i].Index == e.Index:
 		elements[i] = e
 		m.replace(elements, c)
 		return false
@@ -196,10 +205,10 @@ func (m chunkMap) repack(c chunk, e element) (added bool) {
 	}
 
 	// Splitting in half would leave the chunks of a growing array half empty.
-	ascending := e.index == c.last()+1 || e.index >= m.a.Length()
+	ascending := e.Index == c.last()+1 || e.Index >= m.a.Length()
 	elements = append(elements, e)
 	if _, fits := measure(elements); ascending && !fits {
-		m.store([]element{e})
+		m.store([]Element{e})
 	} else {
 		m.replace(elements, c)
 	}
@@ -208,17 +217,42 @@ func (m chunkMap) repack(c chunk, e element) (added bool) {
 
 // cut removes the elements of c from low to high, and returns their number.
 func (m chunkMap) cut(c chunk, low, high uint64) (n int) {
-	var room [maxElements]element
+	if low > c.first && (!c.dense() || high >= c.last()) {
+		return m.cutInPlace(c, low, high)
+	}
+	var room [maxElements]Element
 	rest := room[:0]
 	if c.first < low || c.last() > high {
-		rest = slices.DeleteFunc(c.appendElements(rest), func(e element) bool {
-			return low <= e.index && e.index <= high
+		rest = slices.DeleteFunc(c.appendElements(rest), func(e Element) bool {
+			return low <= e.Index && e.Index <= high
 		})
 	}
 	n = c.count() - len(rest)
 	if n > 0 {
 		m.replace(rest, c)
 	}
+	return n
+}
+
+// cutInPlace is cut for a chunk that keeps its first element and its form.
+func (m chunkMap) cutInPlace(c chunk, low, high uint64) (n int) {
+	from, to := c.startOf(low), listpack.End
+	if high < c.last() {
+		to = c.startOf(high + 1)
+	}
+	size, entries := len(c.pack), 0
+	for p := from; p != to; p = listpack.Next(c.pack, p) {
+		size -= listpack.SizeAt(c.pack, p)
+		entries++
+	}
+	if entries == 0 {
+		return 0
+	}
+	n = entries
+	if !c.dense() {
+		n /= 2
+	}
+	m.edit(c, size, func(pack []byte) { listpack.DeleteRange(pack, from, entries) })
 	return n
 }
 
@@ -237,7 +271,7 @@ func (m chunkMap) joinAround(index uint64) {
 }
 
 func (m chunkMap) join(left, right chunk) {
-	var room [maxElements]element
+	var room [maxElements]Element
 	both := right.appendElements(left.appendElements(room[:0]))
 	if _, fits := measure(both); fits {
 		m.replace(both, left, right)
@@ -245,7 +279,7 @@ func (m chunkMap) join(left, right chunk) {
 }
 
 // replace replaces the old chunks with new chunks that hold elements. The elements may point into the old chunks.
-func (m chunkMap) replace(elements []element, old ...chunk) {
+func (m chunkMap) replace(elements []Element, old ...chunk) {
 	for _, c := range old {
 		m.preserve(c.first)
 		m.a.tree().Remove(m.a.heap, c.first)
@@ -257,13 +291,13 @@ func (m chunkMap) replace(elements []element, old ...chunk) {
 }
 
 // store adds as many new chunks as the elements need. They are in order, and no chunk covers their range.
-func (m chunkMap) store(elements []element) {
+func (m chunkMap) store(elements []Element) {
 	if len(elements) == 0 {
 		return
 	}
 	size, fits := measure(elements)
 	if fits {
-		encode(m.allocate(elements[0].index, size), elements)
+		encode(m.allocate(elements[0].Index, size), elements)
 		return
 	}
 	half := len(elements) / 2

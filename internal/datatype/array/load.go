@@ -31,9 +31,9 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 		r.Corruptf("Invalid cursor flag %d of an array", flag)
 	}
 
-	batch := batch{array: a, elements: make([]element, 0, min(n, maxElements))}
+	batch := batch{array: a, elements: make([]Element, 0, min(n, maxElements))}
 	for ; n > 0 && r.Err() == nil; n-- {
-		e := element{readIndex(r), readValue(r)}
+		e := Element{readIndex(r), readValue(r)}
 		if r.Err() == nil && !batch.add(e) {
 			r.Corruptf("Duplicate array index")
 		}
@@ -45,26 +45,26 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 // batch gathers elements with rising indexes, because whole chunks are much quicker to build.
 type batch struct {
 	array    Array
-	elements []element
+	elements []Element
 	texts    []byte // backing storage for the values in elements
 	end      uint64 // the highest index so far, plus 1
 }
 
 // add copies e, and reports whether its index is new.
-func (b *batch) add(e element) (added bool) {
-	rises := e.index >= b.end
-	b.end = max(b.end, e.index+1)
-	if !rises || len(e.value.Bytes()) > maxBytes {
+func (b *batch) add(e Element) (added bool) {
+	rises := e.Index >= b.end
+	b.end = max(b.end, e.Index+1)
+	if !rises || len(e.Value.Bytes()) > maxBytes {
 		b.flush()
-		return b.array.Set(e.index, e.value)
+		return b.array.Set(e.Index, e.Value)
 	}
 	if len(b.elements) == maxElements {
 		b.flush()
 	}
-	if !e.value.IsInt {
+	if !e.Value.IsInt {
 		start := len(b.texts)
-		b.texts = append(b.texts, e.value.Bytes()...)
-		e.value = listpack.TextEntry(b.texts[start:])
+		b.texts = append(b.texts, e.Value.Bytes()...)
+		e.Value = listpack.TextEntry(b.texts[start:])
 	}
 	b.elements = append(b.elements, e)
 	return true

@@ -58,25 +58,25 @@ func (c chunk) Release() { bigbuf.Drop(c.pack) }
 
 // WriteRDB implements value.Part.
 func (c chunk) WriteRDB(w *rdb.ModuleWriter) {
-	var room [maxElements]element
+	var room [maxElements]Element
 	for _, e := range c.appendElements(room[:0]) {
-		w.Uint(e.index)
+		w.Uint(e.Index)
 		w.Uint(rdb.ArrayString)
-		w.Entry(e.value)
+		w.Entry(e.Value)
 	}
 }
 
 // AppendCommands implements value.Part.
 func (c chunk) AppendCommands(dst, key []byte) []byte {
-	var room [maxElements]element
+	var room [maxElements]Element
 	var text listpack.TextBuffer
 	w := resp.Writer{Buf: dst}
 	w.Array(2 + 2*c.count())
 	w.BulkString("ARMSET")
 	w.Bulk(key)
 	for _, e := range c.appendElements(room[:0]) {
-		w.Bulk(num.AppendUint(text[:0], e.index))
-		w.Entry(e.value)
+		w.Bulk(num.AppendUint(text[:0], e.Index))
+		w.Entry(e.Value)
 	}
 	return w.Buf
 }

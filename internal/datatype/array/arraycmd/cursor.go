@@ -45,10 +45,10 @@ func runARRing(c *command.Ctx) error {
 		return err
 	}
 	t.array.FitRing(uint64(size))
-	values := c.Argv[3:]
+	values, w := c.Argv[3:], t.array.Walker()
 	for _, text := range values {
 		index := t.array.Next() % uint64(size)
-		t.array.Set(index, listpack.TextEntry(text))
+		w.Set(index, listpack.TextEntry(text))
 		t.array.SetNext(index + 1)
 	}
 	replyUint(c.W, t.array.Next()-1)

@@ -40,12 +40,13 @@ func runARGet(c *command.Ctx) error {
 	if !ok {
 		return errIndex
 	}
-	replyAt(c, a, index)
+	w := a.Walker()
+	replyAt(c, &w, index)
 	return nil
 }
 
-func replyAt(c *command.Ctx, a array.Array, index uint64) {
-	if v, ok := a.Get(index); ok {
+func replyAt(c *command.Ctx, w *array.Walker, index uint64) {
+	if v, ok := w.Get(index); ok {
 		c.W.Entry(v)
 	} else {
 		c.W.Null()
@@ -63,11 +64,12 @@ func runARMGet(c *command.Ctx) error {
 		return err
 	}
 	c.W.Array(len(indexes))
+	w := a.Walker()
 	for _, index := range indexes {
 		if !c.ChargeReply(0) {
 			return c.Budget().Err()
 		}
-		replyAt(c, a, indexOf(index))
+		replyAt(c, &w, indexOf(index))
 	}
 	return nil
 }
@@ -90,11 +92,13 @@ func runARGetRange(c *command.Ctx) error {
 
 	c.W.Array(places)
 	written := 0
-	for index, v := range a.Range(from, to) {
-		place := int(distance(from, index))
-		replyNulls(c, place-written)
-		c.W.Entry(v)
-		written = place + 1
+	for elements := range a.Batches(from, to) {
+		for i := range elements {
+			place := int(distance(from, elements[i].Index))
+			replyNulls(c, place-written)
+			c.W.Entry(elements[i].Value)
+			written = place + 1
+		}
 	}
 	replyNulls(c, places-written)
 	return nil

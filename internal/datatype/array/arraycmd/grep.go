@@ -47,12 +47,13 @@ func runARGrep(c *command.Ctx) error {
 
 	var room listpack.TextBuffer
 	mark, n := c.W.Mark(), 0
+	b := c.Budget()
 	for index, v := range a.Range(from.in(a), to.in(a)) {
-		if g.matches(room.Text(v), c.Budget()) {
+		if g.matches(room.Text(v), b) {
 			g.reply(c, index, v)
 			n++
 		}
-		if int64(n) == g.limit || c.Budget().Spent() {
+		if int64(n) == g.limit || b.Spent() {
 			break
 		}
 	}

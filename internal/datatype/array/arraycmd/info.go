@@ -73,24 +73,32 @@ func runARInfo(c *command.Ctx) error {
 	return nil
 }
 
-// layoutOf computes the layout by visiting all elements of a, which must not be empty.
+// layoutOf computes the layout of a, which must not be empty.
 func layoutOf(a array.Array) layout {
 	const blockSize = sliceSize * slicesInBlock
 	l := layout{blocks: 1}
 	var first, last, n uint64 // index range and element count of the current slice
-	for index := range a.Range(0, array.MaxIndex) {
-		if n > 0 && index/blockSize != last/blockSize {
+	add := func(from, to uint64) {
+		if n > 0 && from/blockSize != last/blockSize {
 			l.blocks++
 		}
-		if n > 0 && index/sliceSize != last/sliceSize {
+		if n > 0 && from/sliceSize != last/sliceSize {
 			l.addSlice(last-first+1, n)
 			n = 0
 		}
 		if n == 0 {
-			first = index
+			first = from
 		}
-		last = index
-		n++
+		last = to
+		n += to - from + 1
+	}
+	for from, to := range a.Runs(0, array.MaxIndex) {
+		for from/sliceSize != to/sliceSize {
+			endOfSlice := from | (sliceSize - 1)
+			add(from, endOfSlice)
+			from = endOfSlice + 1
+		}
+		add(from, to)
 	}
 	l.addSlice(last-first+1, n)
 	return l

@@ -17,7 +17,13 @@ const (
 	errMatchValue = command.ReplyError("ERR MATCH requires a value argument")
 )
 
-type elements = iter.Seq2[uint64, array.Value]
+// elements are those of an array between two indexes.
+type elements struct {
+	array    array.Array
+	from, to uint64
+}
+
+func (e elements) batches() iter.Seq[[]array.Element] { return e.array.Batches(e.from, e.to) }
 
 // operation writes the reply of AROP for some elements.
 type operation func(w *resp.Writer, all elements)
@@ -30,10 +36,10 @@ var operations = []struct {
 	{"sum", sum},
 	{"min", extreme(-1)},
 	{"max", extreme(+1)},
-	{"and", bitwise(-1, func(a, b int64) int64 { return a & b })},
-	{"or", bitwise(0, func(a, b int64) int64 { return a | b })},
-	{"xor", bitwise(0, func(a, b int64) int64 { return a ^ b })},
-	{"used", counting(func(array.Value) bool { return true })},
+	{"and", bitwise(func(and, _, _ int64) int64 { return and })},
+	{"or", bitwise(func(_, or, _ int64) int64 { return or })},
+	{"xor", bitwise(func(_, _, xor int64) int64 { return xor })},
+	{"used", used},
 }
 
 // runAROp answers AROP key start end operation: one number, or null if the range has none to compute it from.
@@ -46,7 +52,7 @@ func runAROp(c *command.Ctx) error {
 	}
 	a, err := readAfter(c, &args)
 	if err == nil {
-		run(c.W, a.Range(from, to))
+		run(c.W, elements{a, from, to})
 	}
 	return err
 }
@@ -56,8 +62,7 @@ func nextOperation(args *command.Args) operation {
 		if args.Left() != 1 {
 			args.Fail(errMatchValue)
 		}
-		want := args.Next()
-		return counting(func(v array.Value) bool { return listpack.Equal(v, want) })
+		return matching(args.Next())
 	}
 	for _, op := range operations {
 		if args.Flag(op.name) {
@@ -68,12 +73,22 @@ func nextOperation(args *command.Args) operation {
 	return nil
 }
 
-func counting(wanted func(array.Value) bool) operation {
+func used(w *resp.Writer, all elements) {
+	var n uint64
+	for first, last := range all.array.Runs(min(all.from, all.to), max(all.from, all.to)) {
+		n += last - first + 1
+	}
+	w.Int(int64(n))
+}
+
+func matching(text []byte) operation {
 	return func(w *resp.Writer, all elements) {
-		var n int64
-		for _, v := range all {
-			if wanted(v) {
-				n++
+		m, n := listpack.NewMatcher(text), int64(0)
+		for batch := range all.batches() {
+			for i := range batch {
+				if m.Match(batch[i].Value) {
+					n++
+				}
 			}
 		}
 		w.Int(n)
@@ -83,7 +98,8 @@ func counting(wanted func(array.Value) bool) operation {
 // sum adds in the order of the range, and rounds after each step.
 func sum(w *resp.Writer, all elements) {
 	undefined := false // both +inf and -inf were seen
-	total, ok := reduce(all, func(total, x num.LongDouble) num.LongDouble {
+	exactSum := func(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) }
+	total, ok := reduce(all, exactSum, func(total, x num.LongDouble) num.LongDouble {
 		if x.Finite() {
 			return total.Add(x)
 		}
@@ -100,7 +116,13 @@ func sum(w *resp.Writer, all elements) {
 // extreme finds the least number if sign is -1, and the greatest if it is +1.
 func extreme(sign int) operation {
 	return func(w *resp.Writer, all elements) {
-		best, ok := reduce(all, func(best, x num.LongDouble) num.LongDouble {
+		exactBest := func(a, b int64) (int64, bool) {
+			if sign < 0 {
+				return min(a, b), true
+			}
+			return max(a, b), true
+		}
+		best, ok := reduce(all, exactBest, func(best, x num.LongDouble) num.LongDouble {
 			if x.Compare(best) == sign {
 				return x
 			}
@@ -110,16 +132,34 @@ func extreme(sign int) operation {
 	}
 }
 
-// reduce combines the elements that are numbers, and reports whether there are any.
-func reduce(all elements, combine func(a, b num.LongDouble) num.LongDouble) (result num.LongDouble, ok bool) {
-	for _, v := range all {
-		switch x, isNumber := numberOf(v); {
-		case !isNumber:
-		case ok:
-			result = combine(result, x)
-		default:
-			result, ok = x, true
+// reduce combines the elements that are numbers, and reports whether there are any. As long as all are integers, it
+// uses exact instead, until that reports an overflow. A long double holds any int64, so the result is the same.
+func reduce(
+	all elements, exact func(a, b int64) (int64, bool), combine func(a, b num.LongDouble) num.LongDouble,
+) (result num.LongDouble, ok bool) {
+	whole, isWhole := int64(0), false // the result, while it is an integer
+	for batch := range all.batches() {
+		for i := range batch {
+			v := &batch[i].Value
+			if isWhole && v.IsInt {
+				if next, fits := exact(whole, v.Int); fits {
+					whole = next
+					continue
+				}
+			}
+			switch x, isNumber := numberOf(*v); {
+			case !isNumber:
+			case !ok:
+				result, ok, whole, isWhole = x, true, v.Int, v.IsInt
+			case isWhole:
+				result, isWhole = combine(num.LongDoubleOf(whole), x), false
+			default:
+				result = combine(result, x)
+			}
 		}
+	}
+	if isWhole {
+		result = num.LongDoubleOf(whole)
 	}
 	return result, ok
 }
@@ -132,27 +172,31 @@ func replyNumber(w *resp.Writer, x num.LongDouble, ok bool) {
 	}
 }
 
-// bitwise combines the elements that are numbers in the range of an int64, without their fractions.
-func bitwise(identity int64, combine func(a, b int64) int64) operation {
+// bitwise combines the elements that are numbers in the range of an int64, without their fractions. Computing all three
+// results costs less than a call for each element.
+func bitwise(choose func(and, or, xor int64) int64) operation {
 	return func(w *resp.Writer, all elements) {
-		result, found := identity, false
-		for _, v := range all {
-			if n, ok := integerOf(v); ok {
-				result, found = combine(result, n), true
+		and, or, xor, found := int64(-1), int64(0), int64(0), false
+		for batch := range all.batches() {
+			for i := range batch {
+				n, ok := batch[i].Value.Int, batch[i].Value.IsInt
+				if !ok {
+					n, ok = truncated(batch[i].Value)
+				}
+				if ok {
+					and, or, xor, found = and&n, or|n, xor^n, true
+				}
 			}
 		}
 		if found {
-			w.Int(result)
+			w.Int(choose(and, or, xor))
 		} else {
 			w.Null()
 		}
 	}
 }
 
-func integerOf(v array.Value) (n int64, ok bool) {
-	if v.IsInt {
-		return v.Int, true
-	}
+func truncated(v array.Value) (n int64, ok bool) {
 	x, ok := numberOf(v)
 	if !ok {
 		return 0, false

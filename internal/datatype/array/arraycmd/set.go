@@ -50,8 +50,9 @@ func runARMSet(c *command.Ctx) error {
 		return err
 	}
 	before := t.array.Count()
+	w := t.array.Walker()
 	for pair := range slices.Chunk(pairs, 2) {
-		t.array.Set(indexOf(pair[0]), listpack.TextEntry(pair[1]))
+		w.Set(indexOf(pair[0]), listpack.TextEntry(pair[1]))
 	}
 	c.W.Int(int64(t.array.Count() - before))
 	t.done(c, len(pairs)/2)
