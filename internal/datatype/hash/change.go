@@ -1,6 +1,8 @@
 package hash
 
 import (
+	"slices"
+
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
@@ -37,6 +39,33 @@ func (h *Hash) Prepare(l *value.Limits, pairs [][]byte) {
 	if h.packed() && !fits(l, pairs) {
 		h.convert()
 	}
+}
+
+// Fill sets the field-value pairs in a hash from NewFor, if that is quicker than a Set for each. It reports whether it
+// has done so. Len then tells how many fields are different.
+func (h *Hash) Fill(l *value.Limits, pairs [][]byte) bool {
+	if !h.packed() {
+		d := h.table().Dict()
+		d.Reserve(h.Heap, len(pairs)/2)
+		for pair := range slices.Chunk(pairs, 2) {
+			h.Set(l, pair[0], pair[1], NoExpiry)
+		}
+		d.Fit(h.Heap, len(pairs)/2)
+		return true
+	}
+	block := value.Pack(h.Heap, h.Word)
+	if !listpack.WorthIndexing(len(pairs), len(pairs)/2) || !listpack.SafeToAdd(block, len(block)) {
+		return false
+	}
+	w := listpack.Write(block)
+	for _, b := range pairs {
+		w.Text(b)
+	}
+	if listpack.Repeats(w.Close(), 1) {
+		listpack.AppendEmpty(block[:0])
+		return false
+	}
+	return true
 }
 
 // Set gives a field a value and an expiry: a time, NoExpiry or
@@ -86,8 +115,7 @@ func (h *Hash) setPacked(l *value.Limits, lp, field, b []byte) Outcome {
 	}
 	head, it := listpack.ItemOf(field), listpack.ItemOf(b)
 	h.Word, lp = value.GrowPack(h.Heap, h.Word, used, used+head.Size()+it.Size())
-	lp = listpack.Insert(lp, listpack.End, head)
-	lp = listpack.Insert(lp, listpack.End, it)
+	lp = listpack.InsertPair(lp, listpack.End, &head, &it)
 	if listpack.Len(lp)/2 > l.HashEntries {
 		h.convert()
 	}
@@ -128,6 +156,7 @@ func text(v Value, room *textRoom) []byte {
 func (h *Hash) convert() {
 	next := newTable(h.Heap)
 	t := next.table()
+	t.Dict().Reserve(h.Heap, h.Len())
 	h.Each(func(field, v Value) bool {
 		var rooms [2]textRoom
 		b := text(field, &rooms[0])

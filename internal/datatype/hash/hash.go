@@ -209,6 +209,24 @@ func (h *Hash) Remove(field []byte) bool {
 	return true
 }
 
+// RemoveAll takes the fields out, and appends those that were there to gone. The hash may be empty then.
+func (h *Hash) RemoveAll(gone, fields [][]byte) [][]byte {
+	if h.packed() && listpack.WorthIndexing(h.Len(), len(fields)) {
+		before := len(gone)
+		lp := listpack.DeleteEach(h.pack(), 1, fields, func(field []byte) { gone = append(gone, field) })
+		if len(gone) > before { // or the caller would not expect the block to move
+			h.Word, h.recent = value.PutPack(h.Heap, h.Word, lp), 0
+		}
+		return gone
+	}
+	for _, field := range fields {
+		if h.Remove(field) {
+			gone = append(gone, field)
+		}
+	}
+	return gone
+}
+
 // Discard is like Remove, but also removes a field that has expired.
 func (h *Hash) Discard(field []byte) bool {
 	all := *h

@@ -2,7 +2,6 @@ package hash
 
 import (
 	"sigrun/internal/base/clock"
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/ds/ziplist"
 	"sigrun/internal/storage/rdb"
@@ -36,6 +35,9 @@ func loadTimed(r *rdb.Reader, b value.Builder) error {
 	return load(r, b, &loadedField{read: (*loadedField).triple, timed: true})
 }
 
+// maxPreallocated caps the fields preallocated for a count read from a file, which may be corrupt.
+const maxPreallocated = 1 << 16
+
 func load(r *rdb.Reader, b value.Builder, f *loadedField) error {
 	n, err := r.Len()
 	switch {
@@ -44,14 +46,18 @@ func load(r *rdb.Reader, b value.Builder, f *loadedField) error {
 	case n == 0:
 		return rdb.ErrEmptyKey
 	}
-	h := New(b.Heap())
+	h, reserved := New(b.Heap()), int(min(n, maxPreallocated))
 	if f.timed || n > uint64(b.Limits().HashEntries) {
 		h.convert()
+		h.table().Dict().Reserve(h.Heap, reserved)
 	}
 	for ; n > 0 && err == nil; n-- {
 		if err = f.read(f, r); err == nil {
 			err = f.set(r, b, &h)
 		}
+	}
+	if !h.packed() {
+		h.table().Dict().Fit(h.Heap, reserved) // most fields may have expired
 	}
 	return handOver(b, &h, err)
 }
@@ -173,7 +179,7 @@ func give(r *rdb.Reader, b value.Builder, lp []byte, damage string) error {
 	switch {
 	case n == 0:
 		return rdb.ErrEmptyKey
-	case n%2 != 0 || repeats(b, lp):
+	case n%2 != 0 || listpack.Repeats(lp, 1):
 		return r.Corruptf("%s", damage)
 	}
 	h := Hash{Heap: b.Heap(), Kind: value.KindHashPack, Word: value.PutPack(b.Heap(), 0, lp)}
@@ -182,34 +188,4 @@ func give(r *rdb.Reader, b value.Builder, lp []byte, damage string) error {
 	}
 	b.Value(h.Kind, h.Word)
 	return nil
-}
-
-// fewFields is the field count up to which the duplicate check compares all pairs instead of building a table.
-const fewFields = 32
-
-// repeats reports whether two fields of a list have the same text.
-func repeats(b value.Builder, lp []byte) bool {
-	var room textRoom
-	if listpack.Len(lp) <= 2*fewFields {
-		for p := listpack.First(lp); p != listpack.End; {
-			field, v := listpack.GetNext(lp, p)
-			p = listpack.Next(lp, v)
-			if listpack.Find(lp, p, text(field, &room), 1) != listpack.End {
-				return true
-			}
-		}
-		return false
-	}
-	seen := newTable(b.Heap())
-	defer seen.Free()
-	for p := listpack.First(lp); p != listpack.End; {
-		field, v := listpack.GetNext(lp, p)
-		p = listpack.Next(lp, v)
-		name := text(field, &room)
-		if seen.Has(name) {
-			return true
-		}
-		seen.table().insert(dict.Hash(name), name, nil, NoExpiry)
-	}
-	return false
 }

@@ -85,10 +85,7 @@ func (h *Hash) Draw(src *rng.Source, n int, visit func(field, v Value) bool) {
 	}
 	lp := h.pack()
 	var room [512]listpack.Pos
-	all := room[:0]
-	for p := listpack.First(lp); p != listpack.End; p = listpack.Next(lp, listpack.Next(lp, p)) {
-		all = append(all, p)
-	}
+	all := listpack.AppendPositions(room[:0], lp, 1)
 	for ; n > 0; n-- {
 		if field, v := pair(lp, all[src.Uint64n(uint64(len(all)))]); !visit(field, v) {
 			return

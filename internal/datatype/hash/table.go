@@ -168,12 +168,12 @@ func (t table) remove(p *dict.Pos) {
 
 // copyTo copies all fields of t into an empty table.
 func (t table) copyTo(to table) {
-	t.Each(func(r offheap.Ref) bool {
-		rec := dict.At(t.Heap, r)
-		field := rec.Key()
-		to.insert(dict.Hash(field), field, valueOf(t.Heap, rec).Bytes(), expiryOf(rec))
-		return true
+	t.CopyTo(to.Root, func(copied dict.Rec) {
+		if copied.Kind() == dict.KindBlob {
+			to.fill(copied.Value(), valueOf(t.Heap, copied).Bytes())
+		}
 	})
+	to.setDue(t.due())
 }
 
 // freeSome frees about n fields, and the root after the last one. After the first call, only freeSome may be used on

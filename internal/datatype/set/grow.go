@@ -89,8 +89,11 @@ func (s *Set) AddAll(l *value.Limits, from *Set) {
 		s.table().addAll(from.table())
 		return
 	}
+	var room listpack.IndexRoom
+	var index listpack.Index
+	n := from.Len()
 	from.Each(func(m Member) bool {
-		s.Add(l, m)
+		index = s.addIndexed(l, m, n, index, &room)
 		return true
 	})
 }

@@ -78,7 +78,7 @@ func loadPack(r *rdb.Reader, b value.Builder) error {
 	if err != nil {
 		return err
 	}
-	if !listpack.Valid(p, true) || repeats(b, p) {
+	if !listpack.Valid(p, true) || listpack.Repeats(p, 0) {
 		return r.Corruptf("Set listpack integrity check failed.")
 	}
 	n := listpack.Len(p)
@@ -89,36 +89,4 @@ func loadPack(r *rdb.Reader, b value.Builder) error {
 	s.Word = value.PutPack(s.Heap, 0, p)
 	s.Prepare(b.Limits(), n)
 	return give(b, &s)
-}
-
-// fewMembers is the member count up to which the duplicate check compares all pairs instead of building a table.
-const fewMembers = 32
-
-func repeatsFew(lp []byte) bool {
-	for p := listpack.First(lp); p != listpack.End; {
-		var m Member
-		var room textRoom
-		m, p = listpack.GetNext(lp, p)
-		if p != listpack.End && listpack.Find(lp, p, text(m, &room), 0) != listpack.End {
-			return true
-		}
-	}
-	return false
-}
-
-// repeats reports whether two entries of a list have the same text.
-func repeats(b value.Builder, lp []byte) (found bool) {
-	if listpack.Len(lp) <= fewMembers {
-		return repeatsFew(lp)
-	}
-	seen := New(b.Heap(), value.KindSet)
-	t := seen.table()
-	for p := listpack.First(lp); p != listpack.End && !found; {
-		var m Member
-		var room textRoom
-		m, p = listpack.GetNext(lp, p)
-		found = !t.add(text(m, &room))
-	}
-	seen.Free()
-	return found
 }

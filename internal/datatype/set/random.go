@@ -65,10 +65,7 @@ func (s *Set) Draw(src *rng.Source, n int, visit func(m Member) bool) {
 		return
 	}
 	lp := s.pack()
-	var all []listpack.Pos
-	for p := listpack.First(lp); p != listpack.End; p = listpack.Next(lp, p) {
-		all = append(all, p)
-	}
+	all := listpack.AppendPositions(make([]listpack.Pos, 0, 128), lp, 0)
 	for i := 0; i < n && visit(listpack.Get(lp, all[src.Uint64n(uint64(len(all)))])); i++ {
 	}
 }

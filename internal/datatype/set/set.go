@@ -191,13 +191,18 @@ func (s *Set) Each(visit func(m Member) bool) {
 }
 
 // Compare calls visit for every member of s until it returns false. both says whether o has the member too. visit must
-// not change s, and may add or remove only the current member in o.
+// change neither set.
 func (s *Set) Compare(o *Set, visit func(m Member, both bool) bool) {
 	switch {
 	case s.Kind == value.KindSet && o.Kind == value.KindSet:
 		s.table().compare(o.table(), visit)
 	case s.Kind == value.KindSetInts && o.Kind == value.KindSetInts && o.Len() < 8*s.Len():
 		compareInts(s.pack(), o.pack(), visit)
+	case o.worthIndexing(s.Len()):
+		var room listpack.IndexRoom
+		lp := o.pack()
+		index, _ := listpack.NewIndex(&room, lp, 0, 0)
+		s.Each(func(m Member) bool { return visit(m, index.Find(lp, m) != listpack.End) })
 	default:
 		s.Each(func(m Member) bool { return visit(m, o.Has(m)) })
 	}

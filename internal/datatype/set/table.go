@@ -88,11 +88,8 @@ func (t table) compare(o table, visit func(m Member, both bool) bool) {
 // addAll inserts the members of from.
 func (t table) addAll(from table) {
 	if d := t.Dict(); d.Len() == 0 {
-		d.Reserve(t.Heap, from.Dict().Len())
-		from.each(func(m Member) bool {
-			t.insert(dict.Hash(m.Bytes()), m.Bytes())
-			return true
-		})
+		d.Clear(t.Heap) // it may have reserved room
+		from.CopyTo(t.Root, nil)
 		return
 	}
 	from.compare(t, func(m Member, both bool) bool {

@@ -138,6 +138,47 @@ func (s *Set) Gather(member []byte, score float64) {
 	t.Dict().Insert(s.Heap, dict.Hash(member), t.record(member, score))
 }
 
+// gatherNew is Gather for a member that may be there already. It reports whether it was new.
+func (s *Set) gatherNew(member []byte, score float64) (isNew bool) {
+	isNew = true
+	s.Collect(member, score, func(old, _ float64) float64 {
+		isNew = false
+		return old
+	})
+	return isNew
+}
+
+// BuildDistinct returns a set of n elements that come in any order, and of which the longest member has that many
+// bytes. It fails if a member occurs twice, or if there are so many that it would gain nothing.
+func BuildDistinct(h *offheap.Heap, l *value.Limits, n, longest int, element func(i int) Element) (s Set, ok bool) {
+	switch {
+	case n > manyGathered:
+		return s, false
+	case fits(l, n, n*longest, longest):
+		elements := make([]Element, 0, 128)
+		for i := range n {
+			elements = append(elements, element(i))
+		}
+		slices.SortFunc(elements, func(a, b Element) int { return a.Compare(&b) })
+		s = Build(h, l, elements)
+		ok = !listpack.Repeats(s.pack(), 1)
+	case n > l.ZSetEntries || longest > l.ZSetValue:
+		s, ok = NewLarge(h), true
+		s.Reserve(n)
+		for i := 0; i < n && ok; i++ {
+			e := element(i)
+			ok = s.gatherNew(e.Member, e.Score)
+		}
+		s.Order()
+	default:
+		return s, false
+	}
+	if !ok {
+		s.Free()
+	}
+	return s, ok
+}
+
 // manyGathered is the member count above which the tree is built by single inserts, because a list for bulk loading
 // would take too much memory.
 const manyGathered = 1 << 16

@@ -139,6 +139,24 @@ func (s *Set) Delete(member []byte) bool {
 	return true
 }
 
+// DeleteAll takes the members out, and returns how many were there. The set may be empty then.
+func (s *Set) DeleteAll(members [][]byte) (n int) {
+	left := s.Len()
+	if s.Small() && listpack.WorthIndexing(left, len(members)) {
+		lp := listpack.DeleteEach(s.pack(), 1, members, func([]byte) { n++ })
+		if n > 0 { // or the caller would not expect the block to move
+			s.Word = value.PutPack(s.Heap, s.Word, lp)
+		}
+		return n
+	}
+	for i := 0; i < len(members) && n < left; i++ {
+		if s.Delete(members[i]) {
+			n++
+		}
+	}
+	return n
+}
+
 // DeleteRange removes the members with ranks [from, to), which must exist. It may leave
 // the set empty.
 func (s *Set) DeleteRange(from, to int) {

@@ -35,24 +35,34 @@ func loadPairs(r *rdb.Reader, b value.Builder, readScore func() (float64, error)
 	}
 	s := NewLarge(b.Heap())
 	s.Reserve(int(min(n, maxPreallocated)))
+	add := s.gatherNew
+	if n > manyGathered { // in the order of the file, the tree is filled with few cache misses
+		add = func(member []byte, score float64) bool {
+			_, o := s.Put(b.Limits(), member, score, PutOptions{})
+			return o == Added
+		}
+	}
 	var room []byte
 	for range n {
 		member, err := r.KeptString(&room)
 		if err == nil {
-			err = loadScore(r, b, &s, member, readScore)
+			err = loadScore(r, member, readScore, add)
 		}
 		if err != nil {
 			s.Free()
 			return err
 		}
 	}
+	if n <= manyGathered {
+		s.Order()
+	}
 	s.Shrink(b.Limits())
 	b.Value(s.Kind, s.Word)
 	return nil
 }
 
-// loadScore reads the score of member and puts both into s.
-func loadScore(r *rdb.Reader, b value.Builder, s *Set, member []byte, readScore func() (float64, error)) error {
+// loadScore reads the score of member and passes both to add, which reports whether the member is new.
+func loadScore(r *rdb.Reader, member []byte, readScore func() (float64, error), add func([]byte, float64) bool) error {
 	score, err := readScore()
 	switch {
 	case err != nil:
@@ -60,7 +70,7 @@ func loadScore(r *rdb.Reader, b value.Builder, s *Set, member []byte, readScore 
 	case score != score:
 		return r.Corruptf("Zset with NAN score detected")
 	}
-	if _, o := s.Put(b.Limits(), member, score, PutOptions{}); o != Added {
+	if !add(member, score) {
 		return r.Corruptf("Duplicate zset fields detected")
 	}
 	return nil
@@ -96,33 +106,21 @@ func give(r *rdb.Reader, b value.Builder, lp []byte) error {
 	if n == 0 {
 		return rdb.ErrEmptyKey
 	}
-	if n <= 2*min(fewMembers, b.Limits().ZSetEntries) && n%2 == 0 && inOrder(lp) {
+	if n/2 <= b.Limits().ZSetEntries && n%2 == 0 && inOrder(lp) && !listpack.Repeats(lp, 1) {
 		b.Value(value.KindZSetPack, value.PutPack(b.Heap(), 0, lp))
 		return nil
 	}
 	large := NewLarge(b.Heap())
-	ordered, sound := fill(large.table(), lp)
-	if n%2 != 0 || !sound {
+	if n%2 != 0 || !fill(large.table(), lp) {
 		large.Free()
 		return r.Corruptf("Zset listpack integrity check failed.")
 	}
-	switch small := n/2 <= b.Limits().ZSetEntries; {
-	case small && ordered:
-		large.Free()
-		b.Value(value.KindZSetPack, value.PutPack(b.Heap(), 0, lp))
-		return nil
-	case small:
-		large.Shrink(b.Limits())
-	}
+	large.Shrink(b.Limits())
 	b.Value(large.Kind, large.Word)
 	return nil
 }
 
-// fewMembers is the member count up to which the duplicate check compares all pairs instead of building a table.
-const fewMembers = 32
-
-// inOrder reports whether lp, an even number of entries, is a sorted set in the
-// form in which it is stored.
+// inOrder reports whether lp, an even number of entries, has scores, and is in the order of a sorted set.
 func inOrder(lp []byte) bool {
 	var rooms [2][num.MaxIntLen]byte
 	var last []byte
@@ -135,8 +133,7 @@ func inOrder(lp []byte) bool {
 		if e.IsInt {
 			member = num.AppendInt(rooms[i][:0], e.Int)
 		}
-		if !ok || !(score > lastScore || score == lastScore && bytes.Compare(member, last) >= 0) ||
-			listpack.Find(lp, next, member, 1) != listpack.End {
+		if !ok || !(score > lastScore || score == lastScore && bytes.Compare(member, last) >= 0) {
 			return false
 		}
 		last, lastScore, p = member, score, next
@@ -144,31 +141,20 @@ func inOrder(lp []byte) bool {
 	return true
 }
 
-// fill adds the members of lp to an empty table. It reports whether they come in
-// order, and whether they are sound at all: each there once, and each with a
-// score.
-func fill(t table, lp []byte) (ordered, sound bool) {
-	var room [num.MaxIntLen]byte
-	var last []byte
-	var lastScore float64
-	first := true
-	ordered = true
+// fill adds the members of lp, an even number of entries, to an empty table. It reports whether each is there once, and
+// has a score.
+func fill(t table, lp []byte) (sound bool) {
+	var room listpack.TextBuffer
 	for p := listpack.First(lp); p != listpack.End; {
 		e, at := listpack.GetNext(lp, p)
-		if at == listpack.End {
-			return false, false
-		}
 		held, next := listpack.GetNext(lp, at)
 		score, ok := scoreOf(held)
-		member := listpack.AppendText(room[:0], e)
+		member := room.Text(e)
 		if _, there := t.find(member); there || !ok || score != score {
-			return false, false
+			return false
 		}
 		t.add(member, score)
-		if !first && (score < lastScore || score == lastScore && bytes.Compare(member, last) < 0) {
-			ordered = false
-		}
-		first, last, lastScore, p = false, append(last[:0], member...), score, next
+		p = next
 	}
-	return ordered, true
+	return true
 }

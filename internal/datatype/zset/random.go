@@ -24,6 +24,28 @@ func (s *Set) Random(src *rng.Source, room *[num.MaxIntLen]byte) (member []byte,
 	return e.Bytes(), packedScore(lp, next)
 }
 
+// Draw calls visit for n random members, with repetition, until it returns false. The score is valid only withScores.
+func (s *Set) Draw(src *rng.Source, n int, withScores bool, visit func(member []byte, score float64) bool) {
+	var room listpack.TextBuffer
+	if !s.Small() || n < 4 {
+		for ; n > 0 && visit(s.Random(src, (*[num.MaxIntLen]byte)(&room))); n-- {
+		}
+		return
+	}
+	lp := s.pack()
+	all := listpack.AppendPositions(make([]listpack.Pos, 0, 128), lp, 1)
+	for ; n > 0; n-- {
+		e, next := listpack.GetNext(lp, all[src.Uint64n(uint64(len(all)))])
+		score := 0.0
+		if withScores {
+			score = packedScore(lp, next)
+		}
+		if !visit(room.Text(e), score) {
+			return
+		}
+	}
+}
+
 // Sample calls visit, in order, for n different members chosen uniformly at random. The
 // set must have at least n members.
 func (s *Set) Sample(src *rng.Source, n int, visit func(member []byte, score float64)) {

@@ -101,7 +101,11 @@ func (s *Set) Score(member []byte) (score float64, ok bool) {
 		return s.table().score(member)
 	}
 	lp := s.pack()
-	p := findPacked(lp, member)
+	return scoreBehind(lp, findPacked(lp, member))
+}
+
+// scoreBehind is the score of the member at p, unless that is End.
+func scoreBehind(lp []byte, p listpack.Pos) (score float64, ok bool) {
 	if p == listpack.End {
 		return 0, false
 	}

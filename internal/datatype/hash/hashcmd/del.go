@@ -1,6 +1,8 @@
 package hashcmd
 
 import (
+	"slices"
+
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
 )
@@ -15,11 +17,7 @@ func runHDel(c *command.Ctx) error {
 	var room [16][]byte
 	gone := room[:0]
 	if ok {
-		for _, f := range c.Argv[2:] {
-			if t.hash.Remove(f) {
-				gone = append(gone, f)
-			}
-		}
+		gone = t.hash.RemoveAll(slices.Grow(gone, min(len(c.Argv)-2, t.hash.Len())), c.Argv[2:])
 	}
 	t.removed(gone, c.Argv[2:])
 	c.W.Int(int64(len(gone)))

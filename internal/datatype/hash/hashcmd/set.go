@@ -40,8 +40,12 @@ func set(c *command.Ctx) (added int, err error) {
 	default:
 		t.hash.Prepare(c.Settings.Limits, pairs)
 	}
+	unset := pairs
+	if !ok && t.hash.Fill(c.Settings.Limits, pairs) {
+		added, unset = t.hash.Len(), nil
+	}
 	var revived [][]byte
-	for i := 0; i < len(pairs); i += 2 {
+	for i := 0; i < len(unset); i += 2 {
 		switch t.hash.Set(c.Settings.Limits, pairs[i], pairs[i+1], hash.NoExpiry) {
 		case hash.Revived:
 			revived = append(revived, pairs[i])

@@ -18,7 +18,7 @@ func runSAdd(c *command.Ctx) error {
 		return nil
 	}
 	s.Prepare(c.Settings.Limits, len(members))
-	added := add(c, &s, members)
+	added := s.AddTexts(c.Settings.Limits, members)
 	writeBack(&m, &s)
 	if added > 0 {
 		m.Changed(added)
@@ -28,19 +28,10 @@ func runSAdd(c *command.Ctx) error {
 	return nil
 }
 
-func add(c *command.Ctx, s *set.Set, members [][]byte) (added int) {
-	for _, b := range members {
-		if s.Add(c.Settings.Limits, set.Text(b)) {
-			added++
-		}
-	}
-	return added
-}
-
 // create stores a new set of these members at the absent key k, and returns its size.
 func create(c *command.Ctx, k keyspace.Key, members [][]byte) int {
 	s := set.New(c.Tx.Heap(k), set.Smallest(c.Settings.Limits, set.Text(members[0]), len(members)))
-	added := add(c, &s, members)
+	added := s.AddTexts(c.Settings.Limits, members)
 	c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
 	c.Tx.AddChanges(added - 1)
 	c.Event(command.EventNew, "new", k.B)
@@ -57,11 +48,7 @@ func runSRem(c *command.Ctx) error {
 	}
 	removed := 0
 	if ok {
-		for _, b := range c.Argv[2:] {
-			if s.Remove(set.Text(b)) {
-				removed++
-			}
-		}
+		removed = s.RemoveTexts(c.Argv[2:])
 	}
 	if removed > 0 {
 		shrunk(c, k, &m, &s, removed, "srem")
@@ -94,7 +81,7 @@ func runSMove(c *command.Ctx) error {
 	m, s, ok, _ = mutate(c, to)
 	if !ok {
 		create(c, to, member)
-	} else if add(c, &s, member) > 0 {
+	} else if s.AddTexts(c.Settings.Limits, member) > 0 {
 		writeBack(&m, &s)
 		m.Changed(1)
 		c.Event(command.EventSet, "sadd", to.B)

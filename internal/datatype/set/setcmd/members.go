@@ -44,8 +44,12 @@ func runSMIsMember(c *command.Ctx) error {
 	}
 	members := c.Argv[2:]
 	c.W.Array(len(members))
-	for _, b := range members {
-		reply(c, ok && s.Has(set.Text(b)))
+	if ok {
+		s.HasEach(members, func(has bool) { reply(c, has) })
+		return nil
+	}
+	for range members {
+		reply(c, false)
 	}
 	return nil
 }

@@ -77,6 +77,8 @@ func popSome(c *command.Ctx) error {
 		c.Effect(wordUnlink, k.B)
 	case (int64(size)-count)*fewLeft <= count:
 		popMost(c, k, &m, &s, int(count))
+	case s.Kind == value.KindSetPack && count > 1:
+		popPacked(c, k, &m, &s, int(count))
 	default:
 		popFew(c, k, &m, &s, int(count))
 	}
@@ -108,6 +110,19 @@ func popFew(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n i
 	}
 	log.flush()
 	shrunk(c, k, m, s, n, "spop")
+}
+
+// popPacked pops n members of a listpack in one pass.
+func popPacked(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n int) {
+	log := removals{c: c, key: k.B}
+	c.W.Set(n)
+	fits := s.PopPacked(c.Tx.Rand(), n, func(member set.Member) bool {
+		return c.ReplyFirst(func() { replyMember(c.W, member) })
+	}, log.add)
+	if fits {
+		log.flush()
+		shrunk(c, k, m, s, n, "spop")
+	}
 }
 
 // popMost pops n of the members of s, which is nearly all: those that stay get a

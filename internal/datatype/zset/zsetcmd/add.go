@@ -1,6 +1,8 @@
 package zsetcmd
 
 import (
+	"slices"
+
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/zset"
 	"sigrun/internal/storage/keyspace"
@@ -64,6 +66,7 @@ func parseAdd(c *command.Ctx, incr bool, dst []float64) (p addArgs, scores []flo
 	case how.Incr && len(p.pairs) > 2:
 		return p, nil, errIncr
 	}
+	dst = slices.Grow(dst, len(p.pairs)/2)
 	for j := 0; j < len(p.pairs); j += 2 {
 		score, ok := c.ParseFloat(p.pairs[j])
 		if !ok {
@@ -95,6 +98,8 @@ func add(c *command.Ctx, incr bool) error {
 	case !found && p.how.XX:
 		p.reply(c, 0, zset.Refused, 0, 0)
 		return nil
+	case !found && p.createAtOnce(c, scores):
+		return nil
 	case !found:
 		s = zset.New(c.Tx.Heap(k), c.Settings.Limits, len(scores), p.longest)
 		if len(scores) > 1 {
@@ -115,9 +120,7 @@ func add(c *command.Ctx, incr bool) error {
 		writeBack(&m, &s, added+updated)
 	} else {
 		s.Fit()
-		c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
-		c.Tx.AddChanges(added + updated - 1)
-		c.Event(command.EventNew, "new", k.B)
+		storeAdded(c, &s, added+updated)
 	}
 	if count[zset.NaN] > 0 {
 		return errNaN
@@ -127,6 +130,33 @@ func add(c *command.Ctx, incr bool) error {
 	}
 	p.reply(c, now, o, added, updated)
 	return nil
+}
+
+// createAtOnce answers a ZADD of many members to a missing key by sorting them, which is quicker than finding the place
+// of each. It reports whether it could.
+func (p *addArgs) createAtOnce(c *command.Ctx, scores []float64) bool {
+	const many = 8
+	if len(scores) < many {
+		return false
+	}
+	k, n := c.Keys[0], len(scores)
+	s, ok := zset.BuildDistinct(c.Tx.Heap(k), c.Settings.Limits, n, p.longest, func(i int) zset.Element {
+		return zset.Element{Member: p.pairs[2*i+1], Score: scores[i]}
+	})
+	if ok {
+		storeAdded(c, &s, n)
+		p.tell(c, k)
+		c.W.Int(int64(n))
+	}
+	return ok
+}
+
+// storeAdded stores a set that ZADD has created with that many changes.
+func storeAdded(c *command.Ctx, s *zset.Set, changes int) {
+	k := c.Keys[0]
+	c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
+	c.Tx.AddChanges(changes - 1)
+	c.Event(command.EventNew, "new", k.B)
 }
 
 // textSize estimates the bytes that the pairs take in a listpack.

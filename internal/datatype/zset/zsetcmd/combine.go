@@ -33,6 +33,7 @@ type source struct {
 	exists bool
 	plain  bool
 	sorted zset.Set
+	lookup zset.Lookup // of sorted; see prepareLookups
 	set    set.Set
 	weight float64
 	counts bool // AGGREGATE COUNT: every member has the weight for a score
@@ -95,7 +96,7 @@ func (s *source) score(member []byte) (float64, bool) {
 	case s.plain:
 		return 1, s.set.Has(set.Text(member))
 	}
-	return s.sorted.Score(member)
+	return s.lookup.Score(member)
 }
 
 // has reports whether member is there.
@@ -106,7 +107,7 @@ func (s *source) has(member []byte) bool {
 	case s.plain:
 		return s.set.Has(set.Text(member))
 	}
-	return s.sorted.Has(member)
+	return s.lookup.Has(member)
 }
 
 // aggregate makes one score of the two that a member has in two sets.
@@ -255,6 +256,15 @@ func (s *source) weighted(score float64) float64 {
 	return 0
 }
 
+// prepareLookups lets the members of the first source be looked up in the others.
+func (p *combineArgs) prepareLookups() {
+	for i := range p.sources[1:] {
+		if s := &p.sources[1+i]; s.exists && !s.plain {
+			s.lookup = s.sorted.Lookup(p.sources[0].size())
+		}
+	}
+}
+
 // into computes the result into o, allocating from heap.
 func (p *combineArgs) into(o *outcome, heap *offheap.Heap) {
 	if p.op != diff { // starting with the smallest set minimizes lookups
@@ -266,6 +276,8 @@ func (p *combineArgs) into(o *outcome, heap *offheap.Heap) {
 			most += p.sources[1+i].size()
 		}
 		least = p.sources[len(p.sources)-1].size()
+	} else {
+		p.prepareLookups()
 	}
 	o.begin(heap, least, most, p.op == union)
 	switch p.op {
@@ -402,6 +414,7 @@ func runZInterCard(c *command.Ctx) error {
 		return err
 	}
 	slices.SortStableFunc(p.sources, func(a, b source) int { return a.size() - b.size() })
+	p.prepareLookups()
 	limit, n := p.limit, 0
 	if limit == 0 {
 		limit = math.MaxInt

@@ -70,13 +70,15 @@ func randomOne(c *command.Ctx) error {
 func draw(c *command.Ctx, s *zset.Set, n int, scores bool) error {
 	mark := c.W.Mark()
 	beginPairs(c.W, n, scores)
-	for range n {
-		var room [num.MaxIntLen]byte
-		replyMember(c, scores)(s.Random(c.Tx.Rand(), &room))
-		if len(c.W.Buf)-mark > command.MaxDrawn || c.W.Overflowed {
-			c.W.Buf = c.W.Buf[:mark]
-			return command.ErrDraws
-		}
+	reply, fits := replyMember(c, scores), true
+	s.Draw(c.Tx.Rand(), n, scores, func(member []byte, score float64) bool {
+		reply(member, score)
+		fits = len(c.W.Buf)-mark <= command.MaxDrawn && !c.W.Overflowed
+		return fits
+	})
+	if !fits {
+		c.W.Buf = c.W.Buf[:mark]
+		return command.ErrDraws
 	}
 	return nil
 }

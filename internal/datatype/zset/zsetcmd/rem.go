@@ -9,15 +9,7 @@ func runZRem(c *command.Ctx) error {
 	if !ok {
 		return c.OrZero(err)
 	}
-	n, left := 0, s.Len()
-	for _, member := range c.Argv[2:] {
-		if s.Delete(member) {
-			n++
-			if n == left {
-				break
-			}
-		}
-	}
+	n := s.DeleteAll(c.Argv[2:])
 	removed := writeBack(&m, &s, n)
 	if n > 0 && c.Notifying() {
 		notifyChange(c, k, "zrem", removed)

@@ -1,6 +1,9 @@
 package zsetcmd
 
-import "sigrun/internal/command"
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/datatype/zset"
+)
 
 // runZCard answers ZCARD key: the number of members.
 func runZCard(c *command.Ctx) error {
@@ -35,11 +38,15 @@ func runZMScore(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
+	var members zset.Lookup
+	if there {
+		members = s.Lookup(len(c.Argv) - 2)
+	}
 	c.W.Array(len(c.Argv) - 2)
 	for _, member := range c.Argv[2:] {
 		score, ok := 0.0, false
 		if there {
-			score, ok = s.Score(member)
+			score, ok = members.Score(member)
 		}
 		if ok {
 			c.W.Double(shown(score))
