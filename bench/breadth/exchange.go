@@ -63,6 +63,9 @@ func CPUMicros(s *harness.Node, pipelines [][]byte) float64 {
 	before := rig.CPUNanos(s)
 	Exchange(s, pipelines)
 	Settle()
+	for rig.CPUNanos(s) == before { // a virtual machine has held up the server's core
+		Settle()
+	}
 	return float64(rig.CPUNanos(s)-before) / 1000
 }
 

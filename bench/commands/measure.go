@@ -96,16 +96,25 @@ func (s *server) try(w workload, repetitions int) error {
 func (w workload) warmUp(servers []*server) (repetitions int) {
 	const growth = 16
 	for repetitions = 1; ; repetitions *= growth {
-		slowest := time.Nanosecond
-		for _, s := range servers {
-			before := rig.CPUNanos(s.Node)
-			breadth.Exchange(s.Node, s.prepare(w, repetitions))
-			slowest = max(slowest, time.Duration(rig.CPUNanos(s.Node)-before))
+		cost := w.highestCost(servers, repetitions)
+		if cost*growth > roundTime { // perhaps only because of work that the last workload has left behind
+			cost = min(cost, w.highestCost(servers, repetitions))
 		}
-		if slowest*growth > roundTime || repetitions*growth >= maxRepetitions {
-			return min(max(1, int(time.Duration(repetitions)*roundTime/slowest)), maxRepetitions)
+		if cost*growth > roundTime || repetitions*growth >= maxRepetitions {
+			return min(max(1, int(time.Duration(repetitions)*roundTime/cost)), maxRepetitions)
 		}
 	}
+}
+
+// highestCost runs a round, and returns the CPU time of the slowest server.
+func (w workload) highestCost(servers []*server, repetitions int) time.Duration {
+	cost := time.Nanosecond
+	for _, s := range servers {
+		before := rig.CPUNanos(s.Node)
+		breadth.Exchange(s.Node, s.prepare(w, repetitions))
+		cost = max(cost, time.Duration(rig.CPUNanos(s.Node)-before))
+	}
+	return cost
 }
 
 // prepare makes s ready for a round of w, and returns the pipelines of that round. No pipeline ends inside a
