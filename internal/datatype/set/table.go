@@ -73,16 +73,7 @@ func (t table) each(visit func(m Member) bool) {
 // compare visits the members of t with whether o has them, too, until visit
 // returns false.
 func (t table) compare(o table, visit func(m Member, both bool) bool) {
-	var room [dict.BatchCap]offheap.Ref
-	for pos, more := uint64(0), true; more; more = pos != 0 {
-		var refs []offheap.Ref
-		refs, pos = t.NextBatch(pos, room[:0])
-		if !o.Dict().FindEach(t.Heap, refs, func(r offheap.Ref, found bool) bool {
-			return visit(Text(dict.At(t.Heap, r).Key()), found)
-		}) {
-			return
-		}
-	}
+	t.Compare(o.Dict(), func(r offheap.Ref, found bool) bool { return visit(Text(dict.At(t.Heap, r).Key()), found) })
 }
 
 // addAll inserts the members of from.

@@ -182,16 +182,11 @@ func (s *Set) Each(visit func(member []byte, score float64) bool) {
 	}
 }
 
-// EachCommon calls visit for each member that two large sets have, in no order, until it returns false. It looks up
-// several members of s in other at a time, and reads no score.
+// EachCommon calls visit for each member that two large sets have, in no order, until it returns false.
 func (s *Set) EachCommon(other *Set, visit func(member []byte) bool) {
-	var room [dict.BatchCap]offheap.Ref
-	ifFound := func(r offheap.Ref, found bool) bool { return !found || visit(dict.At(s.Heap, r).Key()) }
-	for pos, more := uint64(0), true; more; {
-		var refs []offheap.Ref
-		refs, pos = s.table().NextBatch(pos, room[:0])
-		more = other.table().Dict().FindEach(s.Heap, refs, ifFound) && pos != 0
-	}
+	s.table().Compare(other.table().Dict(), func(r offheap.Ref, found bool) bool {
+		return !found || visit(dict.At(s.Heap, r).Key())
+	})
 }
 
 // Step is what one step of a scan found.

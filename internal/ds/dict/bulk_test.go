@@ -2,6 +2,7 @@ package dict
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"sigrun/internal/sys/offheap"
@@ -80,5 +81,41 @@ func TestFitShrinksWhatReserveHasOverestimated(t *testing.T) {
 	d.Fit(h, reserved)
 	if err := d.Check(h); err != nil || d.Len() != 1 || d.Stats(h).Buckets != 1 {
 		t.Errorf("got %d records in %+v, %v; want one in one bucket", d.Len(), d.Stats(h), err)
+	}
+}
+
+func TestCompareAgainstFind(t *testing.T) {
+	h := heaptest.NewLoose(t)
+	filled := func(n, step int) Root {
+		root := NewRoot(h, 0)
+		for i := range n {
+			key := fmt.Appendf(nil, "member:%d", i*step)
+			r, _ := NewRecord(h, offheap.Values, Shape{Kind: KindKey, Expiry: -1}, key)
+			root.Dict().Insert(h, Hash(key), r)
+		}
+		return root
+	}
+	sizes := []int{0, 1, 30, 400, 700, 12_000}
+	for _, n := range sizes {
+		for _, m := range sizes {
+			a, b := filled(n, 2), filled(m, 3).Dict()
+			var visited, all []offheap.Ref
+			a.Compare(b, func(r offheap.Ref, found bool) bool {
+				var p Pos
+				key := At(h, r).Key()
+				if found != b.Find(h, Hash(key), key, &p) {
+					t.Fatalf("%d beside %d records: %s found = %t", n, m, key, found)
+				}
+				if !found { // as a union does
+					b.Insert(h, Hash(key), r)
+				}
+				visited = append(visited, r)
+				return true
+			})
+			a.Each(func(r offheap.Ref) bool { all = append(all, r); return true })
+			if !slices.Equal(visited, all) {
+				t.Fatalf("%d beside %d records: %d visits, or in another order", n, m, len(visited))
+			}
+		}
 	}
 }

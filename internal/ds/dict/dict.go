@@ -154,7 +154,7 @@ func matches(w uint64, tag uint8) uint64 {
 	return (x - lows) &^ x & highs
 }
 
-// slotsWith returns a bit for each slot of bucket b whose tag matches. It has no branches, which would be unpredictable.
+// slotsWith returns a bit for each slot of bucket b whose tag matches. It has no branch to mispredict.
 func slotsWith(b unsafe.Pointer, tag uint8) uint {
 	const gather = 0x0002040810204081 // moves the high bit of each byte into the top byte
 	low := matches(*(*uint64)(unsafe.Add(b, tagsOffset)), tag) * gather >> 56

@@ -16,11 +16,16 @@ func (d *Dict) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.R
 	if d.dir.root == 0 {
 		return dst, 0
 	}
+	bucket, next := d.bucketAt(h, pos)
+	return appendRefs(h, bucket, dst), next
+}
+
+// bucketAt returns the bucket that holds position pos, and the position behind it. The table must have a directory.
+func (d *Dict) bucketAt(h *offheap.Heap, pos uint64) (bucket unsafe.Pointer, next uint64) {
 	i, e := d.dir.canonical(h, d.dir.index(pos))
 	b := int(bucketNumber(pos, e.depth(), uint64(e.buckets())))
-	dst = appendRefs(h, addBucket(h.Ptr(e.ref()), b), dst)
 	start := i << 1 << (63 - d.dir.depth())
-	return dst, positionAfter(start, e.depth(), b, e.buckets())
+	return addBucket(h.Ptr(e.ref()), b), positionAfter(start, e.depth(), b, e.buckets())
 }
 
 // Candidates appends the records whose keys may have the given hash: those of its bucket that have its tag. It does not
