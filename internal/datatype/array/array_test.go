@@ -96,6 +96,15 @@ func (m *model) compare(from, to uint64) {
 	if from > to {
 		slices.Reverse(want)
 	}
+	var values []string
+	m.array().EachByKind(from, to, func(integers []int64) {
+		for _, n := range integers {
+			values = append(values, strconv.FormatInt(n, 10))
+		}
+	}, func(v Value) { values = append(values, textOf(v)) })
+	if !slices.EqualFunc(values, want, func(text string, index uint64) bool { return text == m.want[index] }) {
+		m.t.Fatalf("EachByKind(%d, %d) gives %.20q", from, to, values)
+	}
 	for index, v := range m.array().Range(from, to) {
 		if len(want) == 0 || index != want[0] || textOf(v) != m.want[index] {
 			m.t.Fatalf("Range(%d, %d) yields %d %.20q, want the model's next element", from, to, index, textOf(v))

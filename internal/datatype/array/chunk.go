@@ -37,6 +37,9 @@ type chunk struct {
 // dense reports whether c is in the dense form. The first entry of the other form is the integer 0, a zero byte.
 func (c chunk) dense() bool { return c.pack[listpack.HeaderSize] != 0 }
 
+// firstValue is the position of the first element's value.
+func (c chunk) firstValue() listpack.Pos { return listpack.Skip(c.pack, listpack.HeaderSize, 1) }
+
 // count is the number of elements.
 func (c chunk) count() int {
 	if c.dense() {
@@ -91,7 +94,7 @@ func (c chunk) startOf(index uint64) listpack.Pos {
 func (c chunk) appendElements(dst []Element) []Element {
 	from, dense := len(dst), c.dense()
 	dst = slices.Grow(dst, c.count())[:from+c.count()]
-	_, p := listpack.GetInt(c.pack, listpack.HeaderSize)
+	p := c.firstValue()
 	for i := range dst[from:] {
 		offset := int64(i)
 		if !dense && i > 0 {

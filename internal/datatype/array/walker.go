@@ -25,7 +25,8 @@ func (w *Walker) seek(index uint64) (found bool) {
 	if index >= w.a.Length() {
 		return false
 	}
-	if w.chunk, found = w.a.chunks().floor(index); found {
+	w.chunk, found = w.a.chunks().floor(index)
+	if found {
 		w.pos, found = w.chunk.find(index)
 	}
 	if found && w.chunk.dense() {

@@ -71,7 +71,8 @@ func canonical(e Entry) Entry {
 // slotOf returns the slot of the entry with the text of e, or else the empty slot where it belongs.
 func (x Index) slotOf(lp []byte, e Entry) *uint32 {
 	var hash uint64
-	if e = canonical(e); e.IsInt {
+	e = canonical(e)
+	if e.IsInt {
 		hash = maphash.Comparable(indexSeed, e.Int)
 	} else {
 		hash = maphash.Bytes(indexSeed, e.Bytes())

@@ -52,6 +52,26 @@ func getLongInt(lp []byte, p Pos) (n int64, next Pos) {
 	return e.Int, next
 }
 
+// ReadInts fills dst with the entries from p on, which must exist. It reports whether all are integers.
+func ReadInts(lp []byte, p Pos, dst []int64) bool {
+	rest := lp[p:]
+	for i := range dst {
+		switch c := rest[0]; { // constant steps let the processor run ahead
+		case c < headString6:
+			dst[i], rest = int64(c), rest[2:]
+		case c&^0x1f == headInt13:
+			dst[i], rest = (int64(c)<<8|int64(rest[1]))<<51>>51, rest[3:]
+		case c == headInt16:
+			dst[i], rest = int64(int16(binary.LittleEndian.Uint16(rest[1:]))), rest[4:]
+		case c > headInt16:
+			dst[i], rest = longInt(c, rest[1:]), rest[shortSizes[c]:]
+		default:
+			return false
+		}
+	}
+	return true
+}
+
 // Writer appends entries to a list whose capacity must suffice. The list is invalid until Close.
 type Writer struct {
 	lp  []byte

@@ -2,7 +2,6 @@ package arraycmd
 
 import (
 	"bytes"
-	"iter"
 	"math"
 
 	"sigrun/internal/base/num"
@@ -23,7 +22,9 @@ type elements struct {
 	from, to uint64
 }
 
-func (e elements) batches() iter.Seq[[]array.Element] { return e.array.Batches(e.from, e.to) }
+func (e elements) each(integers func([]int64), text func(array.Value)) {
+	e.array.EachByKind(e.from, e.to, integers, text)
+}
 
 // operation writes the reply of AROP for some elements.
 type operation func(w *resp.Writer, all elements)
@@ -84,7 +85,7 @@ func used(w *resp.Writer, all elements) {
 func matching(text []byte) operation {
 	return func(w *resp.Writer, all elements) {
 		m, n := listpack.NewMatcher(text), int64(0)
-		for batch := range all.batches() {
+		for batch := range all.array.Batches(all.from, all.to) {
 			for i := range batch {
 				if m.Match(batch[i].Value) {
 					n++
@@ -98,7 +99,6 @@ func matching(text []byte) operation {
 // sum adds in the order of the range, and rounds after each step.
 func sum(w *resp.Writer, all elements) {
 	undefined := false // both +inf and -inf were seen
-	exactSum := func(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) }
 	total, ok := reduce(all, exactSum, func(total, x num.LongDouble) num.LongDouble {
 		if x.Finite() {
 			return total.Add(x)
@@ -113,14 +113,27 @@ func sum(w *resp.Writer, all elements) {
 	}
 }
 
+func exactSum(total int64, more []int64) (_ int64, fits bool) {
+	var overflows int64 // in the sign bit
+	for _, n := range more {
+		next := total + n
+		total, overflows = next, overflows|(total^next)&(n^next)
+	}
+	return total, overflows >= 0
+}
+
 // extreme finds the least number if sign is -1, and the greatest if it is +1.
 func extreme(sign int) operation {
 	return func(w *resp.Writer, all elements) {
-		exactBest := func(a, b int64) (int64, bool) {
-			if sign < 0 {
-				return min(a, b), true
+		exactBest := func(best int64, more []int64) (int64, bool) {
+			least, greatest := best, best
+			for _, n := range more {
+				least, greatest = min(least, n), max(greatest, n)
 			}
-			return max(a, b), true
+			if sign < 0 {
+				return least, true
+			}
+			return greatest, true
 		}
 		best, ok := reduce(all, exactBest, func(best, x num.LongDouble) num.LongDouble {
 			if x.Compare(best) == sign {
@@ -135,32 +148,32 @@ func extreme(sign int) operation {
 // reduce combines the elements that are numbers, and reports whether there are any. As long as all are integers, it
 // uses exact instead, until that reports an overflow. A long double holds any int64, so the result is the same.
 func reduce(
-	all elements, exact func(a, b int64) (int64, bool), combine func(a, b num.LongDouble) num.LongDouble,
+	all elements, exact func(int64, []int64) (int64, bool), combine func(a, b num.LongDouble) num.LongDouble,
 ) (result num.LongDouble, ok bool) {
 	whole, isWhole := int64(0), false // the result, while it is an integer
-	for batch := range all.batches() {
-		for i := range batch {
-			v := &batch[i].Value
-			if isWhole && v.IsInt {
-				if next, fits := exact(whole, v.Int); fits {
-					whole = next
-					continue
-				}
-			}
-			switch x, isNumber := numberOf(*v); {
-			case !isNumber:
-			case !ok:
-				result, ok, whole, isWhole = x, true, v.Int, v.IsInt
-			case isWhole:
-				result, isWhole = combine(num.LongDoubleOf(whole), x), false
-			default:
-				result = combine(result, x)
-			}
+	add := func(x num.LongDouble) {
+		if ok {
+			x = combine(result, x)
 		}
+		result, ok, isWhole = x, true, false
 	}
-	if isWhole {
-		result = num.LongDoubleOf(whole)
-	}
+	all.each(func(integers []int64) {
+		if !ok && len(integers) > 0 {
+			add(num.LongDoubleOf(integers[0]))
+			whole, isWhole, integers = integers[0], true, integers[1:]
+		}
+		if next, fits := exact(whole, integers); isWhole && fits {
+			whole, result = next, num.LongDoubleOf(next)
+			return
+		}
+		for _, n := range integers {
+			add(num.LongDoubleOf(n))
+		}
+	}, func(v array.Value) {
+		if x, isNumber := numberOf(v.Bytes()); isNumber {
+			add(x)
+		}
+	})
 	return result, ok
 }
 
@@ -177,17 +190,18 @@ func replyNumber(w *resp.Writer, x num.LongDouble, ok bool) {
 func bitwise(choose func(and, or, xor int64) int64) operation {
 	return func(w *resp.Writer, all elements) {
 		and, or, xor, found := int64(-1), int64(0), int64(0), false
-		for batch := range all.batches() {
-			for i := range batch {
-				n, ok := batch[i].Value.Int, batch[i].Value.IsInt
-				if !ok {
-					n, ok = truncated(batch[i].Value)
-				}
-				if ok {
-					and, or, xor, found = and&n, or|n, xor^n, true
-				}
+		add := func(integers []int64) {
+			a, o, x := and, or, xor // in registers
+			for _, n := range integers {
+				a, o, x = a&n, o|n, x^n
 			}
+			and, or, xor, found = a, o, x, found || len(integers) > 0
 		}
+		all.each(add, func(v array.Value) {
+			if n, ok := truncated(v.Bytes()); ok {
+				add([]int64{n})
+			}
+		})
 		if found {
 			w.Int(choose(and, or, xor))
 		} else {
@@ -196,22 +210,19 @@ func bitwise(choose func(and, or, xor int64) int64) operation {
 	}
 }
 
-func truncated(v array.Value) (n int64, ok bool) {
-	x, ok := numberOf(v)
+func truncated(text []byte) (n int64, ok bool) {
+	x, ok := numberOf(text)
 	if !ok {
 		return 0, false
 	}
 	return x.Trunc()
 }
 
-func numberOf(v array.Value) (x num.LongDouble, ok bool) {
-	if v.IsInt {
-		return num.LongDoubleOf(v.Int), true
-	}
-	if f, ok := asDouble(v.Bytes()); ok {
+func numberOf(text []byte) (x num.LongDouble, ok bool) {
+	if f, ok := asDouble(text); ok {
 		return num.LongDoubleOfFloat(f), true
 	}
-	return num.ParseLongDouble(v.Bytes())
+	return num.ParseLongDouble(text)
 }
 
 // asDouble returns the double that Redis stores in place of text, if it does so. Redis then computes with that double

@@ -1,6 +1,7 @@
 package arraycmd_test
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 	"testing"
@@ -23,8 +24,9 @@ func TestOperationsOnIntegersEqualThoseOnTexts(t *testing.T) {
 			r.Do("arinsert", "integers", integer)
 			r.Do("arinsert", "texts", text)
 		}
+		span := fmt.Sprint(rapid.IntRange(0, 120).Draw(t, "from"), rapid.IntRange(0, 120).Draw(t, "to"), " ")
 		for _, op := range []string{"sum", "min", "max", "and", "or", "xor"} {
-			if got, want := r.Line("arop integers 0 99 "+op), r.Line("arop texts 0 99 "+op); got != want {
+			if got, want := r.Line("arop integers "+span+op), r.Line("arop texts "+span+op); got != want {
 				t.Fatalf("%s = %q, want %q", op, got, want)
 			}
 		}
