@@ -13,6 +13,7 @@ import (
 	"crypto/subtle"
 	"encoding/binary"
 	"math/bits"
+	"slices"
 )
 
 const wordBytes = 8
@@ -186,14 +187,12 @@ func Not(dst, a []byte) {
 // Tally counts the ones of a: it flips each such bit in odd, and sets it in repeated if it was set in odd. So a bit
 // ends up set in odd but not in repeated if it was counted exactly once. odd and repeated have at least the size of a.
 func Tally(odd, repeated, a []byte) {
-	for len(a) >= wordBytes {
-		ones, before := binary.LittleEndian.Uint64(a), binary.LittleEndian.Uint64(odd)
-		binary.LittleEndian.PutUint64(repeated, binary.LittleEndian.Uint64(repeated)|before&ones)
-		binary.LittleEndian.PutUint64(odd, before^ones)
-		odd, repeated, a = odd[wordBytes:], repeated[wordBytes:], a[wordBytes:]
-	}
-	for i, ones := range a {
-		repeated[i] |= odd[i] & ones
-		odd[i] ^= ones
+	var room [2048]byte
+	for part := range slices.Chunk(a, len(room)) {
+		n := len(part)
+		And(room[:n], odd[:n], part)
+		Or(repeated[:n], repeated[:n], room[:n])
+		Xor(odd[:n], odd[:n], part)
+		odd, repeated = odd[n:], repeated[n:]
 	}
 }

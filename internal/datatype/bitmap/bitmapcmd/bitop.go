@@ -153,6 +153,8 @@ func combine(h *offheap.Heap, op operation, sources []source, size int, scratch 
 	r := h.AllocString(size)
 	out := h.Space().Bytes(r, size)
 	switch steps := operations[op].steps; {
+	case op == opOne && len(sources) <= 2:
+		fold(opXor, out, sources)
 	case op == opOne:
 		exactlyOne(scratch, out, sources)
 	case steps != nil:
