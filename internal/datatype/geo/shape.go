@@ -76,8 +76,7 @@ func (s *Shape) Contains(p Point) (meters float64, in bool) {
 		meters = distance(s.Center, s.cosine, p)
 		return meters, meters <= reach
 	case Box:
-		if latDistance(p.Lat, s.Center.Lat) > s.Height*s.Unit/2 ||
-			Distance(p, Point{s.Center.Lon, p.Lat}) > s.Width*s.Unit/2 {
+		if latDistance(p.Lat, s.Center.Lat) > s.Height*s.Unit/2 || s.isBeside(p) {
 			return 0, false
 		}
 	case Polygon:
@@ -86,6 +85,22 @@ func (s *Shape) Contains(p Point) (meters float64, in bool) {
 		}
 	}
 	return distance(s.Center, s.cosine, p), true
+}
+
+// isBeside reports whether p is too far east or west for a box. The way along the parallel is a cheap upper bound of
+// the distance, and with an angle a up to 1, sin(a/2) ≥ a/2 × (1 - a²/24) gives a lower bound. Only between the two
+// does it need the exact distance. The margin allows for rounding.
+func (s *Shape) isBeside(p Point) bool {
+	const margin = 1e-6
+	reach, angle := s.Width*s.Unit/2, math.Abs(radians(p.Lon)-radians(s.Center.Lon))
+	cosine := cos(radians(p.Lat))
+	switch along := EarthRadius * cosine * angle; {
+	case along*(1+margin) < reach:
+		return false
+	case angle <= 1 && along*(1-angle*angle/24-margin) > reach+margin:
+		return true
+	}
+	return distance(p, cosine, Point{s.Center.Lon, p.Lat}) > reach
 }
 
 // encloses counts the sides that a ray from p to the east crosses. As in Valkey, the map is flat: no side crosses
