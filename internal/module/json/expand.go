@@ -23,6 +23,9 @@ func WriteExpanded(w *resp.Writer, v jsondoc.Value) {
 	case jsondoc.Object:
 		w.Map(v.Len())
 	}
+	if !v.Kind().IsContainer() {
+		return
+	}
 
 	// A RESP map has its names and values in the same order as the cursor.
 	for c := v.Cursor(0); c.More(); {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -265,5 +266,23 @@ func TestIntegerArithmeticAgainstBigInt(t *testing.T) {
 		for b := range int64(66) {
 			check("raise", a, b, raise, new(big.Int).Exp(x, big.NewInt(b), nil))
 		}
+	}
+}
+
+// Some results keep the size of their number and some do not, and some numbers are selected twice.
+func TestArithmeticOnManyNumbers(t *testing.T) {
+	r := newRig(t, 0)
+	var before, after []string
+	for n := range 1000 {
+		sum := n + 100
+		if n == 0 || n == 500 {
+			sum += 200
+		}
+		before, after = append(before, strconv.Itoa(n)), append(after, strconv.Itoa(sum))
+	}
+	r.Do("json.set", "k", "$", "["+strings.Join(before, ",")+"]")
+	r.Line("json.numincrby k $[0,500,*,500,0] 100")
+	if got, want := r.Ask(t, "json.get", "k").Text, "["+strings.Join(after, ",")+"]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

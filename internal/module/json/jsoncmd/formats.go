@@ -38,6 +38,7 @@ func writeBracketed(out *resp.Writer, v jsondoc.Value) {
 	switch v.Kind() {
 	case jsondoc.Bool:
 		out.SimpleString(strconv.FormatBool(v.Bool()))
+		return
 	case jsondoc.Array:
 		out.Array(1 + v.Len())
 		out.SimpleString("[")
@@ -46,6 +47,7 @@ func writeBracketed(out *resp.Writer, v jsondoc.Value) {
 		out.SimpleString("{")
 	default:
 		json.WriteExpanded(out, v)
+		return
 	}
 
 	for c := v.Cursor(0); c.More(); {

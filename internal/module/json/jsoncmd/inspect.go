@@ -195,10 +195,13 @@ func indexOf(array, wanted jsondoc.Value, start, stop int64) (index int64, steps
 	from := clampIndex(start, n, n-1)
 	to := clampIndex(cmp.Or(stop, int64(n)), n, n)
 
-	elements := array.Cursor(from)
+	elements, kind := array.Cursor(from), wanted.Kind()
 	for i := from; i < to; i++ {
 		element := elements.Next()
 		steps++
+		if element.Kind() != kind || kind == jsondoc.Int && element.Int() != wanted.Int() { // needs no call
+			continue
+		}
 		if element.Len() == wanted.Len() { // otherwise Equal returns at once
 			steps += element.Size() / bytesPerStep
 		}

@@ -12,6 +12,7 @@ import (
 // match is a value that the path of a writer has selected.
 type match struct {
 	value jsondoc.Value // valid until the first edit
+	old   jsondoc.Value // what value was before arithmetic has replaced it by a result
 	place jsondoc.Place
 	reply []byte // encoded reply for this match; nil unless it is a target
 }

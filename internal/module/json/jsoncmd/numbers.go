@@ -106,13 +106,26 @@ func (op *arithmetic) run(w *writer) error {
 		writeNumbersAsText(w.out, w.matches.all, spell)
 	}
 
-	for _, m := range w.targets {
-		w.editor.Replace(m.place, m.value)
-	}
 	if len(w.targets) > 0 {
+		w.storeNumbers()
 		w.commit(0, w.ctx.Spec.Name)
 	}
 	return nil
+}
+
+// storeNumbers puts the results of compute into the document. Those that keep their size need no search for their
+// place, and come first, while the views are valid.
+func (w *writer) storeNumbers() {
+	resized := w.targets[:0]
+	for i, m := range w.targets {
+		isFinal := i+1 == len(w.targets) || !slices.Equal(m.place, w.targets[i+1].place)
+		if isFinal && !w.editor.Overwrite(m.old, m.value) {
+			resized = append(resized, m)
+		}
+	}
+	for _, m := range resized {
+		w.editor.Replace(m.place, m.value)
+	}
 }
 
 // compute replaces the value of each target by its result, without changing the document. It sorts the targets.
@@ -127,6 +140,7 @@ func (op *arithmetic) compute(w *writer) error {
 
 	w.targets.sortByPlace()
 	for i, m := range w.targets {
+		m.old = m.value
 		if i > 0 && slices.Equal(m.place, w.targets[i-1].place) { // a value that is selected twice changes twice
 			m.value = w.targets[i-1].value
 		}

@@ -8,6 +8,16 @@ func (e *Editor) Replace(p Place, v Value) {
 	})
 }
 
+// Overwrite is Replace for numbers, given a view of the old one. It reports whether it could change that in place. If
+// so, all views stay valid.
+func (e *Editor) Overwrite(old, number Value) bool {
+	fits := e.snapshot == nil && len(old.item) == len(number.item)
+	if fits {
+		copy(old.item, number.item)
+	}
+	return fits
+}
+
 // Clear empties the array or object at p.
 func (e *Editor) Clear(p Place) { e.edit(p, e.emptied) }
 

@@ -100,8 +100,16 @@ func itemSize(run []byte) int {
 
 // offsetOf returns where item number n starts in a run.
 func offsetOf(run []byte, n int) (offset int) {
-	for range n {
-		offset += itemSize(run[offset:])
+	for n > 0 {
+		tag, size := run[offset], itemSize(run[offset:])
+		offset, n = offset+size, n-1
+		if tag < tagNull || tag >= tagArray8 {
+			continue
+		}
+		// Arrays of numbers have long rows of one tag. Here no step has to wait for the load of the one before.
+		for ; n > 0 && run[offset] == tag; n-- {
+			offset += size
+		}
 	}
 	return offset
 }

@@ -38,13 +38,50 @@ func (v Value) appendText(dst []byte, n notation) []byte {
 
 	marks := punctuation[v.Kind()]
 	dst = append(dst, marks.open)
-	for c := v.Cursor(0); c.More(); {
-		if c.next > 0 {
-			dst = append(dst, marks.separator[c.next&1])
-		}
-		dst = c.Next().appendText(dst, n.nested())
+	for i, end := 0, v.items(); i < end; {
+		dst, i = v.appendRun(dst, v.itemsFrom(i), i, n.nested())
 	}
 	return append(dst, marks.close)
+}
+
+// appendRun appends a run of the items of container v, which begins with item i. It returns the number of the next.
+func (v Value) appendRun(dst, run []byte, i int, n notation) (_ []byte, next int) {
+	separators := punctuation[v.Kind()].separator
+	for ; len(run) > 0; i++ {
+		if i > 0 {
+			dst = append(dst, separators[i&1])
+		}
+		item := v.firstOf(run)
+		switch tag := run[0]; {
+		case tag < tagNull:
+			dst = appendShortString(dst, item.item[1:])
+		case tagInt8 <= tag && tag <= tagInt64:
+			dst = num.AppendInt(dst, item.Int())
+		default:
+			dst = item.appendText(dst, n)
+		}
+		run = run[len(item.item):]
+	}
+	return dst, i
+}
+
+// appendShortString is AppendQuoted for strings of which most are a word or two. For those a call to copy costs more
+// than the copy.
+func appendShortString(dst, s []byte) []byte {
+	const room = 16
+	at := len(dst)
+	if len(s) > room-2 || cap(dst)-at < room {
+		return AppendQuoted(dst, s)
+	}
+	quoted := dst[at : at+room]
+	for i, c := range s {
+		if c < ' ' || c == '"' || c == '\\' {
+			return AppendQuoted(dst, s)
+		}
+		quoted[1+i] = c
+	}
+	quoted[0], quoted[1+len(s)] = '"', '"'
+	return dst[:at+len(s)+2]
 }
 
 // punctuation has the marks of arrays and objects.
@@ -179,11 +216,22 @@ func (p *Printer) begin(dst []byte, v Value) []byte {
 	case v.item[0] == tagBlob:
 		p.blob = v.Bytes()
 		return append(dst, '"')
-	case v.items() > 0:
+	case v.items() > 0 && !(v.inline() && p.mayPrintWhole(v.item)):
 		p.open = append(p.open, v.Cursor(0))
 		return append(dst, punctuation[v.Kind()].open)
 	}
 	return v.appendText(dst, p.notation)
+}
+
+// mayPrintWhole reports whether a run needs no white space, and has so short a text that it need not be cut.
+func (p *Printer) mayPrintWhole(run []byte) bool {
+	if !p.Compact() || len(run) > splitSize {
+		return false
+	}
+	for range linksIn(run) {
+		return false
+	}
+	return true
 }
 
 // continueBlob prints the next part of the open blob, and closes it at its end.
@@ -203,6 +251,12 @@ func (p *Printer) advance(dst []byte) []byte {
 	level := p.level + len(p.open)
 	marks := punctuation[c.container.Kind()]
 
+	if c.More() && len(c.run) == 0 { // a leaf begins
+		if leaf := c.container.itemsFrom(c.next); p.mayPrintWhole(leaf) {
+			dst, c.next = c.container.appendRun(dst, leaf, c.next, p.notation)
+			return dst
+		}
+	}
 	switch {
 	case !c.More():
 		p.open = p.open[:len(p.open)-1]
