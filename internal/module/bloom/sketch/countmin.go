@@ -3,6 +3,7 @@ package sketch
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"sigrun/internal/sys/offheap"
 )
@@ -88,26 +89,54 @@ func (c CountMin) Merge(sources []CountMin, weights []int64) error {
 		return ErrOverflow
 	}
 
-	sumAt := func(at int) (sum int128) {
-		for i, a := range arrays {
-			sum = sum.plus(uint64(le.Uint32(a[at:])), weights[i])
-		}
-		return sum
-	}
-
 	// The first pass only checks, so that a failure changes nothing.
+	var room [256]int64
 	cells := c.Array(0)
-	for at := 0; at < len(cells); at += counterSize {
-		if !sumAt(at).upTo(MaxCount) {
-			return ErrOverflow
+	for _, writes := range []bool{false, true} {
+		if writes {
+			c.beforeChange(0, 0, len(cells))
 		}
-	}
-	c.beforeChange(0, 0, len(cells))
-	for at := 0; at < len(cells); at += counterSize {
-		le.PutUint32(cells[at:], uint32(sumAt(at).low))
+		for at := 0; at < len(cells); at += counterSize * len(room) {
+			sums := room[:min(len(room), (len(cells)-at)/counterSize)]
+			if !weightedSums(sums, arrays, at, weights) {
+				return ErrOverflow
+			}
+			for i := 0; writes && i < len(sums); i++ {
+				le.PutUint32(cells[at+i*counterSize:], uint32(sums[i]))
+			}
+		}
 	}
 	c.State().Total = total.low
 	return nil
+}
+
+// weightedSums fills sums from the counters that begin at an offset, and reports whether all are valid counts.
+func weightedSums(sums []int64, arrays [][]byte, at int, weights []int64) (valid bool) {
+	limit := math.MaxInt32 / int64(max(len(weights), 1)) // below it, no sum overflows an int64
+	if slices.ContainsFunc(weights, func(w int64) bool { return w > limit || w < -limit }) {
+		for i := range sums {
+			var sum int128
+			for s, a := range arrays {
+				sum = sum.plus(uint64(le.Uint32(a[at+i*counterSize:])), weights[s])
+			}
+			if !sum.upTo(MaxCount) {
+				return false
+			}
+			sums[i] = int64(sum.low)
+		}
+		return true
+	}
+	clear(sums)
+	var highBits int64
+	for s, a := range arrays {
+		counters, weight := a[at:at+len(sums)*counterSize], weights[s]
+		highBits = 0
+		for i := 0; i < len(sums) && len(counters) >= counterSize; i, counters = i+1, counters[counterSize:] {
+			sums[i] += int64(le.Uint32(counters)) * weight
+			highBits |= sums[i]
+		}
+	}
+	return uint64(highBits) <= MaxCount
 }
 
 // int128 is an integer of 128 bits in two's complement.

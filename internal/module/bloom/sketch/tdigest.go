@@ -186,9 +186,35 @@ func sortStably(all []Centroid) {
 	for start > 0 && plain(all[start-1]) {
 		start--
 	}
+	if n := len(all) - start; n > 0 && n <= fewNew && slices.IsSortedFunc(all[:start], byMean) {
+		mergeNew(all, start)
+		return
+	}
 	slices.SortFunc(all[start:], byMean)
 	if start > 0 {
 		slices.SortStableFunc(all, byMean)
+	}
+}
+
+// fewNew is the most values that mergeNew takes. That is enough for the default compression.
+const fewNew = 1024
+
+// mergeNew sorts the values from start on, which have the weight 1, and merges them into the sorted ones before.
+func mergeNew(all []Centroid, start int) {
+	values := make([]float64, 0, fewNew)
+	for _, c := range all[start:] {
+		values = append(values, c.Mean)
+	}
+	slices.Sort(values)
+	for old := start; len(values) > 0; {
+		to, last := old+len(values)-1, values[len(values)-1]
+		if old > 0 && cmp.Less(last, all[old-1].Mean) {
+			all[to] = all[old-1]
+			old--
+		} else {
+			all[to] = Centroid{last, 1}
+			values = values[:len(values)-1]
+		}
 	}
 }
 

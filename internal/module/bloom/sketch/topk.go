@@ -129,12 +129,30 @@ func (t TopK) repack(n int) {
 
 // find returns the place of item in the heap, or -1.
 func (t TopK) find(item []byte, fingerprint uint32) int {
-	for i, l := range slices.Backward(t.HeapEntries()) {
-		if l.Fingerprint == fingerprint && bytes.Equal(t.Name(l), item) {
+	leaders := t.HeapEntries()
+	for {
+		i := lastWith(leaders, fingerprint)
+		if i < 0 || bytes.Equal(t.Name(leaders[i]), item) {
 			return i
 		}
+		leaders = leaders[:i]
 	}
-	return -1
+}
+
+// lastWith returns the last place with that fingerprint, or -1. It makes no calls, so that its loop is tight.
+func lastWith(leaders []HeapEntry, fingerprint uint32) int {
+	for ; len(leaders) >= 4; leaders = leaders[:len(leaders)-4] {
+		four := (*[4]HeapEntry)(leaders[len(leaders)-4:])
+		if four[0].Fingerprint == fingerprint || four[1].Fingerprint == fingerprint ||
+			four[2].Fingerprint == fingerprint || four[3].Fingerprint == fingerprint {
+			break
+		}
+	}
+	i := len(leaders) - 1
+	for i >= 0 && leaders[i].Fingerprint != fingerprint {
+		i--
+	}
+	return i
 }
 
 // Has reports whether item is among the top k.
