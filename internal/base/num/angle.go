@@ -131,4 +131,9 @@ func Acos(x float64) float64 {
 func leg(x float64) pair { return sum(1, x).times(sum(1, -x)).root() }
 
 // Mod returns the remainder of x/y, with the sign of x.
-func Mod(x, y float64) float64 { return undefined(y, undefined(x, math.Mod(x, y))) }
+func Mod(x, y float64) float64 {
+	if x > 0 && y >= 1 && max(x, y) < 1<<63 && x == math.Trunc(x) && y == math.Trunc(y) { // math.Mod goes bit by bit
+		return float64(int64(x) % int64(y))
+	}
+	return undefined(y, undefined(x, math.Mod(x, y)))
+}

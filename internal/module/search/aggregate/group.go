@@ -154,6 +154,9 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 
 // find returns the number of the group of g.current.
 func (g *grouper) find() int {
+	if len(g.current) == 0 && g.keys.count > 0 { // GROUPBY 0
+		return 0
+	}
 	g.key = g.key[:0]
 	for _, v := range g.current {
 		g.key = v.AppendKey(g.key)

@@ -21,17 +21,21 @@ func NewFuzzyMatcher(word string, maxEdits int) *FuzzyMatcher {
 // from the first j characters of the word. A cell that is more than maxEdits off the diagonal exceeds the limit in any
 // case, so only the band around the diagonal is computed (Ukkonen, 1985). That takes linear time.
 func (m *FuzzyMatcher) Matches(term []byte) bool {
-	if longer := utf8.RuneCount(term) - len(m.word); max(longer, -longer) > m.maxEdits {
-		return false
-	}
+	matches, _ := m.Compare(term)
+	return matches
+}
 
+// Compare is like Matches. It also returns the length of a prefix of term with which no matching term begins, or 0.
+func (m *FuzzyMatcher) Compare(term []byte) (matches bool, hopeless int) {
 	row := m.row
-	for j := range row {
+	for j := range min(len(row), len(term)+m.maxEdits+1) { // the band does not get further
 		row[j] = j
 	}
-	for i := 1; len(term) > 0; i++ {
-		r, size := utf8.DecodeRune(term)
-		term = term[size:]
+	i, valid := 0, true
+	for at := 0; at < len(term); {
+		r, size := utf8.DecodeRune(term[at:])
+		at, i = at+size, i+1
+		valid = valid && r != utf8.RuneError // other bytes behind it might complete the character
 
 		first := max(1, i-m.maxEdits)
 		last := min(len(m.word), i+m.maxEdits)
@@ -48,8 +52,11 @@ func (m *FuzzyMatcher) Matches(term []byte) bool {
 			best = min(best, row[j])
 		}
 		if best > m.maxEdits { // no later row can be lower
-			return false
+			if !valid {
+				return false, 0
+			}
+			return false, at
 		}
 	}
-	return row[len(m.word)] <= m.maxEdits
+	return len(m.word)-i <= m.maxEdits && row[len(m.word)] <= m.maxEdits, 0
 }

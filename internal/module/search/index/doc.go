@@ -66,6 +66,13 @@ func nextCell(b []byte) (field int, kind cellKind, body, rest []byte) {
 // cell returns the body of the cell with that field and kind, or nil.
 func (d Doc) cell(field int, kind cellKind) []byte {
 	for b := d.b[atCells:]; len(b) > 0; {
+		if tag, size := b[0], int(b[1]); tag|b[1] < 0x80 { // both varints have one byte, which needs no call
+			if uint64(tag) == uint64(field)<<kindBits|uint64(kind) {
+				return b[2 : 2+size]
+			}
+			b = b[2+size:]
+			continue
+		}
 		f, k, body, rest := nextCell(b)
 		if f == field && k == kind {
 			return body

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/hash/hashcmd"
 	"sigrun/internal/module/search/analysis"
@@ -191,4 +192,38 @@ func TestOnlyAPanicDuringAChangeDisables(t *testing.T) {
 	if h.change(fail) || h.Err() != errDamaged || h.try(func() {}) {
 		t.Error("a half changed index stays in use")
 	}
+}
+
+func TestTermsNearAgainstAScan(t *testing.T) {
+	f, chance := newFixture(t, "SCHEMA t TEXT NOSTEM"), rng.New(1)
+	anyWord := func() (word string) {
+		for range 1 + chance.Uint64n(7) {
+			word += []string{"x", "y", "z", "é"}[chance.Uint64n(4)]
+		}
+		return word
+	}
+	for i := range 1500 {
+		f.put(ample, fmt.Sprint(i), "t", anyWord())
+	}
+	f.read(func(s *Snapshot) {
+		visits := 0
+		for i := range 100 {
+			m := analysis.NewFuzzyMatcher(anyWord(), 1+i%2)
+			var got, want []string
+			for text := range s.TermsNear(&s.Terms, m, func([]byte) bool { visits++; return true }) {
+				got = append(got, string(text))
+			}
+			for text := range s.TermsFrom(&s.Terms, nil) {
+				if m.Matches(text) {
+					want = append(want, string(text))
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("got %q, want %q", got, want)
+			}
+		}
+		if visits >= 100*s.Terms.Len() {
+			t.Error("no term was jumped over")
+		}
+	})
 }

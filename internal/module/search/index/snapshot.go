@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/btree"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/epoch"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
@@ -145,6 +146,43 @@ func (s *Snapshot) TermsFrom(terms *postings.TermDict, from []byte) iter.Seq2[[]
 					paused = true
 					break
 				}
+			}
+		}
+	}
+}
+
+// TermsNear yields the terms that m matches, in order. It jumps over the terms behind a prefix that m has ruled out. It
+// calls visit for each term that it looks at, and ends if that returns false. visit may let s pause.
+func (s *Snapshot) TermsNear(
+	terms *postings.TermDict, m *analysis.FuzzyMatcher, visit func(text []byte) bool,
+) iter.Seq2[[]byte, *postings.Term] {
+	const stepsPerJump = 8 // a jump costs about as much as passing that many terms
+	return func(yield func([]byte, *postings.Term) bool) {
+		var from, ruledOut []byte
+		for jumps := true; jumps; {
+			passed := 0
+			jumps = false
+			for text, t := range s.TermsFrom(terms, from) {
+				if !visit(text) {
+					return
+				}
+				if len(ruledOut) > 0 && bytes.HasPrefix(text, ruledOut) {
+					passed++
+					jumps = passed == stepsPerJump
+					if jumps {
+						break
+					}
+					continue
+				}
+				matches, hopeless := m.Compare(text)
+				if matches && !yield(text, t) {
+					return
+				}
+				ruledOut, passed = append(ruledOut[:0], text[:hopeless]...), 0
+			}
+			if jumps {
+				from = append(from[:0], ruledOut...)
+				from[len(from)-1]++ // valid UTF-8 has no byte 0xff
 			}
 		}
 	}

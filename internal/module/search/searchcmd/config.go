@@ -61,8 +61,9 @@ func (f indexCommands) config(c *command.Ctx) error {
 	}
 	var rows list
 	var byName pairs
+	asked := string(c.Arg(2))
 	for _, name := range options {
-		if asked := string(c.Arg(2)); asked != "*" && !strings.EqualFold(asked, name) {
+		if asked != "*" && !strings.EqualFold(asked, name) {
 			continue
 		}
 		value := f.optionText(name)

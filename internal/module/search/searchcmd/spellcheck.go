@@ -132,11 +132,8 @@ func (s *spellChecker) suggest(n *query.Node) map[string]float64 {
 			}
 		}
 	}
-	for word, t := range ix.TermsFrom(&ix.Terms, nil) {
-		if s.view.Expired() {
-			return nil
-		}
-		if !analysis.IsDerived(word) && fuzzy.Matches(word) && occurs(s.view, t, n.Mask) && s.charge(len(word)) {
+	for word, t := range ix.TermsNear(&ix.Terms, fuzzy, func([]byte) bool { return !s.view.Expired() }) {
+		if !analysis.IsDerived(word) && occurs(s.view, t, n.Mask) && s.charge(len(word)) {
 			scores[string(word)] = min(1, float64(t.Len())/float64(ix.Docs.Len()))
 		}
 	}

@@ -2,6 +2,7 @@ package searcher
 
 import (
 	"bytes"
+	"iter"
 
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/analysis"
@@ -74,22 +75,16 @@ func (p *planner) termOrPattern(q *query.Node, terms *postings.TermDict) *node {
 	return n
 }
 
-// expand returns the union of all terms that a pattern matches. It scans the range of the dictionary that begins with
-// the pattern's literal prefix. For a suffix, an infix or a fuzzy term, that is all of it.
+// expand returns the union of all terms that a pattern matches.
 func (p *planner) expand(q *query.Node, terms *postings.TermDict) *node {
-	const bytesPerStep = 16
 	isAffix := q.Kind != query.Wildcard && q.Kind != query.Fuzzy
 	if isAffix && len(q.Text) < p.MinPrefix {
 		return nil
 	}
 
 	var children []*node
-	prefix, matches := p.matcher(q)
-	for text, t := range p.Index.TermsFrom(terms, prefix) {
-		if !bytes.HasPrefix(text, prefix) || !p.Time.Work(1+len(text)/bytesPerStep) {
-			break
-		}
-		if terms == &p.Index.Terms && analysis.IsDerived(text) || !matches(text) {
+	for text, t := range p.matching(q, terms) {
+		if terms == &p.Index.Terms && analysis.IsDerived(text) {
 			continue
 		}
 		if !p.countExpansion() {
@@ -100,6 +95,24 @@ func (p *planner) expand(q *query.Node, terms *postings.TermDict) *node {
 		}
 	}
 	return p.uniteOrSingle(q, children)
+}
+
+// matching yields the terms that a pattern matches. It scans the range of the dictionary that begins with the pattern's
+// literal prefix. For a suffix or an infix, that is all of it.
+func (p *planner) matching(q *query.Node, terms *postings.TermDict) iter.Seq2[[]byte, *postings.Term] {
+	const bytesPerStep = 16
+	charge := func(text []byte) bool { return p.Time.Work(1 + len(text)/bytesPerStep) }
+	if q.Kind == query.Fuzzy {
+		return p.Index.TermsNear(terms, analysis.NewFuzzyMatcher(q.Text, int(q.Edits)), charge)
+	}
+	prefix, matches := p.matcher(q)
+	return func(yield func([]byte, *postings.Term) bool) {
+		for text, t := range p.Index.TermsFrom(terms, prefix) {
+			if !bytes.HasPrefix(text, prefix) || !charge(text) || matches(text) && !yield(text, t) {
+				return
+			}
+		}
+	}
 }
 
 // countExpansion reports whether the query may add one more term.
@@ -122,8 +135,6 @@ func (p *planner) matcher(q *query.Node) (prefix []byte, matches func(term []byt
 		return nil, func(term []byte) bool { return bytes.HasSuffix(term, pattern) }
 	case query.Infix:
 		return nil, func(term []byte) bool { return bytes.Contains(term, pattern) }
-	case query.Fuzzy:
-		return nil, analysis.NewFuzzyMatcher(q.Text, int(q.Edits)).Matches
 	}
 	prefix = pattern
 	if i := bytes.IndexAny(pattern, `*?\`); i >= 0 {
