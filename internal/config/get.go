@@ -37,15 +37,25 @@ func (s *Store) Get(patterns ...string) []Pair {
 // appendMatches appends the settings that match pattern and are not yet marked in found, and marks them.
 func (s *Store) appendMatches(pairs []Pair, pattern string, found []bool) []Pair {
 	asRedis8 := version.AtLeast(s.String(RedisVersion), version.Redis80)
+	text := []byte(pattern)
+	folds := strings.ToLower(pattern) != pattern || strings.Contains(pattern, "[") // the names are in lower case
 	for _, e := range entries {
 		listed := !table[e.id].has(Hidden) || asRedis8 && e.listedByRedis8()
-		if found[e.key()] || !listed || !glob.MatchFold([]byte(pattern), []byte(e.name)) {
+		if !listed || !matchName(text, e.name, folds) || found[e.key()] {
 			continue
 		}
 		found[e.key()] = true
 		pairs = append(pairs, Pair{e.name, s.Text(e.id)})
 	}
 	return pairs
+}
+
+// matchName ignores the case only if it has to, because that is much slower.
+func matchName(pattern []byte, name string, folds bool) bool {
+	if folds {
+		return glob.MatchFold(pattern, []byte(name))
+	}
+	return glob.Match(pattern, []byte(name))
 }
 
 // hiddenOfRedis8 are the Hidden settings of the core that Redis 8 has, and does not hide.

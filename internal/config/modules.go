@@ -93,13 +93,8 @@ var unpunctuated = strings.NewReplacer("-", "", "_", "", ".", "").Replace
 // MINPREFIX, that is search-min-prefix.
 func (m Module) Setting(argument string) (id ID, ok bool) {
 	argument = unpunctuated(strings.ToLower(argument))
-	want := unpunctuated(cmp.Or(m.Renamed[argument], m.Prefix+argument))
-	for name, id := range byName {
-		if unpunctuated(name) == want {
-			return id, true
-		}
-	}
-	return 0, false
+	id, ok = byBareName[unpunctuated(cmp.Or(m.Renamed[argument], m.Prefix+argument))]
+	return id, ok
 }
 
 // switchWords maps the boolean values of module arguments to "yes" or "no".

@@ -25,6 +25,8 @@ var (
 	entries []entry           // all names, aliases too, in ascending order
 	byName  = map[string]ID{} // all names, aliases too
 
+	byBareName = map[string]ID{} // the same names, unpunctuated
+
 	tableInUse atomic.Bool // a Store exists, so the table must not grow
 )
 
@@ -64,6 +66,7 @@ func addNames(r row) {
 		}
 		entries = slices.Insert(entries, at, entry{name, r.id})
 		byName[name] = r.id
+		byBareName[unpunctuated(name)] = r.id
 	}
 }
 

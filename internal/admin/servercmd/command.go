@@ -20,17 +20,18 @@ import (
 type introspector struct {
 	table            func() *command.Table
 	allInfo, allDocs *tableReply
+	docsOf           *sync.Map // a *tableReply for each *command.Spec that has been asked for
 }
 
-// tableReply is a reply that describes the whole command table. Many clients ask for one when they connect. The table
+// tableReply is a reply that describes commands of the table. Many clients ask for one when they connect. The table
 // never changes, so the reply is encoded only once for each version of RESP, when it is first needed.
 type tableReply struct{ resp2, resp3 func() []byte }
 
-func newTableReply(table func() *command.Table, write func(*resp.Writer, []*command.Spec)) *tableReply {
+func newTableReply(write func(*resp.Writer)) *tableReply {
 	encodeOnce := func(proto3 bool) func() []byte {
 		return sync.OnceValue(func() []byte {
 			w := resp.Writer{Proto3: proto3}
-			write(&w, table().Commands())
+			write(&w)
 			return bytes.Clone(w.Buf) // without the spare capacity
 		})
 	}
@@ -50,7 +51,12 @@ func (r *tableReply) writeTo(w *resp.Writer) {
 // CommandHandlers returns COMMAND and its subcommands by full name. Once a handler has been called, the given
 // function must always return the same table.
 func CommandHandlers(table func() *command.Table) map[string]command.Handler {
-	a := introspector{table, newTableReply(table, writeInfos), newTableReply(table, writeDocsMap)}
+	a := introspector{
+		table:   table,
+		allInfo: newTableReply(func(w *resp.Writer) { writeInfos(w, table().Commands()) }),
+		allDocs: newTableReply(func(w *resp.Writer) { writeDocsMap(w, table().Commands()) }),
+		docsOf:  new(sync.Map),
+	}
 	return map[string]command.Handler{
 		"command":                 a.all,
 		"command|count":           a.count,
@@ -110,7 +116,14 @@ func (a introspector) docs(c *command.Ctx) error {
 			found = append(found, s)
 		}
 	}
-	writeDocsMap(c.W, found)
+	c.W.Map(len(found))
+	for _, s := range found {
+		reply, known := a.docsOf.Load(s)
+		if !known {
+			reply, _ = a.docsOf.LoadOrStore(s, newTableReply(func(w *resp.Writer) { writeDocs(w, s) }))
+		}
+		reply.(*tableReply).writeTo(c.W)
+	}
 	return nil
 }
 
