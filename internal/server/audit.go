@@ -24,7 +24,10 @@ func (s *Server) openAudit() error {
 		}
 	}
 	s.engine.Stats.SetAudit(log)
-	s.engine.ACL.Changed = s.engine.Stats.AuditUser
+	s.engine.ACL.Changed = nil // describing a change takes time in proportion to all rules of the user
+	if log != nil {
+		s.engine.ACL.Changed = s.engine.Stats.AuditUser
+	}
 	old := s.audit
 	s.audit = log
 	if old != nil { // end the old log with a line that explains why its events change or stop
