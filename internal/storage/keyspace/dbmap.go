@@ -29,6 +29,13 @@ func (m *dbMap[T]) find(db int) (run, i int, found bool) {
 	return run, i, found
 }
 
+func (m *dbMap[T]) len() (n int) {
+	for _, r := range m.runs {
+		n += len(r)
+	}
+	return n
+}
+
 // get returns the value of db, or nil.
 func (m *dbMap[T]) get(db int) *T {
 	if len(m.runs) == 0 {

@@ -54,6 +54,7 @@ func TestKeyCountsVisitsOnlyChangedTables(t *testing.T) {
 	if changed := f.ks.partitionOf(k.Hash).census.changed; len(changed) != 1 {
 		t.Errorf("%d tables are to be counted after one write", len(changed))
 	}
+	testkit.Allocs(t, 1, func() { c.Totals() })
 }
 
 func TestEmptyingManyDatabasesCopiesLittle(t *testing.T) {

@@ -88,6 +88,7 @@ func (c *KeyCounts) Totals() (dbs []DBCounts, watched int) {
 	for _, s := range c.partitions {
 		watched += s.watched
 	}
+	dbs = make([]DBCounts, 0, c.dbs.len())
 	for _, d := range c.dbs.from(0) {
 		if d.Keys > 0 {
 			dbs = append(dbs, *d)
