@@ -9,6 +9,7 @@
 //
 // A topic is a channel, pattern or shard channel that has listeners. It keeps one list
 // of listeners per loop. One lock, Hub.mu, guards all topics and orders all messages.
+// A message for nobody does without it (outline.go).
 //
 // A message is encoded once. A Box receives those bytes and borrows the loop's list of
 // listeners without copying it. Subscribing appends to the list, beyond the part that
@@ -51,7 +52,9 @@ type Hub struct {
 	clients atomic.Int64
 	counts  [kinds]atomic.Int64 // number of topics of each kind, readable without the lock
 
-	_        [64]byte   // keeps the lock off the cache line of counts
+	outline outline
+
+	_        [64]byte   // keeps the lock off the cache lines of counts and outline
 	mu       sync.Mutex // taken before the lock of a box
 	topics   [kinds]map[string]*topic
 	patterns patterns
@@ -137,6 +140,7 @@ func (h *Hub) join(k Kind, name []byte, c *Client) *subscription {
 		t = &topic{name: slices.Clone(name)}
 		h.topics[k][string(name)] = t
 		h.counts[k].Add(1)
+		h.outline.update(k, name, +1)
 		if k == Pattern {
 			h.patterns.add(t)
 		}
@@ -157,6 +161,7 @@ func (h *Hub) quit(k Kind, c *Client, sub *subscription) {
 	}
 	delete(h.topics[k], string(t.name))
 	h.counts[k].Add(-1)
+	h.outline.update(k, t.name, -1)
 	if k == Pattern {
 		h.patterns.remove(t)
 	}

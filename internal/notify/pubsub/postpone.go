@@ -43,7 +43,7 @@ func (p *Publisher) WithoutPostponing(send func()) {
 
 // Postponed returns about how many bytes the kept messages take.
 func (p *Publisher) Postponed() int {
-	const entryBytes = 80
+	const entryBytes = 96
 	return p.postponed.memory.copied + len(p.postponed.list)*entryBytes
 }
 
@@ -55,11 +55,13 @@ func (p *Publisher) EndPostponing() (any bool) {
 
 // SendPostponed sends the kept messages to their current subscribers, with no other message between them.
 func (p *Publisher) SendPostponed() {
-	p.hub.mu.Lock()
-	for i := range p.postponed.list {
-		p.sendLocked(&p.postponed.list[i])
+	if !p.hub.outline.unheard(p.postponed.list...) {
+		p.hub.mu.Lock()
+		for i := range p.postponed.list {
+			p.sendLocked(&p.postponed.list[i])
+		}
+		p.hub.mu.Unlock()
 	}
-	p.hub.mu.Unlock()
 	for i := range p.postponed.list {
 		p.postponed.list[i].forwardIfAsked()
 	}

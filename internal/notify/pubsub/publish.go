@@ -31,16 +31,15 @@ var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessag
 // deliveries; each matching pattern of a client counts as one.
 func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
 	h := p.hub
-	if !p.postponed.on && h.Topics(k) == 0 && h.Topics(Pattern) == 0 {
-		return 0
+	if !h.outline.unheard(postponedMessage{kind: k, channel: channel}) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if !p.postponed.on {
+			return p.publishLocked(k, channel, message)
+		}
+		h.eachMatch(k, channel, func(_ Kind, t *topic) { n += t.count })
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !p.postponed.on {
-		return p.publishLocked(k, channel, message)
-	}
-	h.eachMatch(k, channel, func(_ Kind, t *topic) { n += t.count })
-	if n > 0 || !p.postponed.subscriptionsFixed {
+	if p.postponed.on && (n > 0 || !p.postponed.subscriptionsFixed) {
 		p.postponed.add(postponedMessage{kind: k}, channel, message)
 	}
 	return n
