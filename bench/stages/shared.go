@@ -79,14 +79,21 @@ func (l Load) shared(newStep func(loop int) func()) Cost {
 // serialPart returns the nanoseconds of a step that steps on other cores cannot overlap. It takes the greater of two
 // estimates:
 //
-//   - Two cores step as fast as they can. That shows the time under a lock. But one core often makes many steps in a
-//     row and keeps the cache lines meanwhile, which a loop with other work to do does not.
+//   - Two cores step as fast as they can. If the second gains little, that shows the time under a lock. But one core
+//     often makes many steps in a row and keeps the cache lines meanwhile, which a loop with other work does not.
 //   - They take turns, so that each step has to fetch the shared lines. What that adds to a step is serial.
 func (l Load) serialPart(steps [2]func()) float64 {
 	nothing := [2]func(){func() {}, func() {}}
 	alone := quietNanos(l.Count, steps[0])
-	return max(l.racing(steps), l.inTurns(steps)-l.inTurns(nothing)-alone)
+	serial := max(l.inTurns(steps)-l.inTurns(nothing)-alone, leastNanos)
+	if racing := l.racing(steps); racing > alone*2/3 {
+		serial = max(serial, racing)
+	}
+	return serial
 }
+
+// leastNanos is the least serial time that the noise of these estimates lets one claim.
+const leastNanos = 10
 
 // stretch is how many steps are timed together. Most stretches end before anything takes their cores away.
 const stretch = 512
