@@ -47,7 +47,8 @@ func TestKeptMessageGoesToThePresentSubscribers(t *testing.T) {
 func TestOutlineMissesNoPattern(t *testing.T) {
 	long := strings.Repeat("x", 70)
 	for pattern, channel := range map[string]string{
-		"*": "a", "a": "a", "a*": "a", `a\*b*`: "a*bc", "?b": "ab", long + "*": long + "y", long[:63]: long[:63], "": "",
+		"*": "a", "a": "a", "a*": "a", `a\*b*`: "a*bc", "?b": "ab", "": "",
+		long + "*": long + "y", long[:63]: long[:63],
 	} {
 		h := New(1, func(int) {})
 		c := h.NewClient(0, nil)
