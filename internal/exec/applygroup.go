@@ -38,7 +38,8 @@ import (
 //   - A subscriber gets the same messages in the same order as from one worker. The server's first subscriber hears no
 //     keyspace event of a group that has passed step 3.
 //   - A search reads only its index. So a write reaches the indexes only after all earlier commands have run, and a
-//     transaction stays with one apply worker. Writes that no index covers never wait.
+//     transaction stays with one apply worker. Writes that no index covers never wait. A search may so find
+//     a key that DBSIZE counts only when the group has ended.
 //   - MONITOR and blocked clients need each command in its turn. While there are any, no group runs.
 //
 // This raises what a replica can apply, but does not bound its lag. Each server has its own hash seed, so writes that
@@ -85,8 +86,8 @@ func (p *applyPool) applyPlanned(commands []batch.Command) (ran bool, err error)
 	invariant.Assert(!lead.tx.Locks.Held(), "the lead holds partitions that a group may need")
 	g.form(&p.plan, p.members[:p.plan.assign()])
 	lead.turn.detach(locking.Working)
-	defer lead.turn.endSection()
 	defer g.unlock()
+	defer lead.turn.endSection() // with the lead's worker lock, nobody can look at the server between two unlocks
 	// Ask again, because a client may have blocked on a key before its partition was locked.
 	if !g.lock() || !p.allowsGroups() {
 		return false, nil
@@ -98,6 +99,11 @@ func (p *applyPool) applyPlanned(commands []batch.Command) (ran bool, err error)
 		running.Go(func() { m.runShare(commands, int16(i)) })
 	}
 	running.Wait()
+	lead.turn.endSection()
+	// To a count of the keys, each member is a transaction, and a count that began meanwhile might take only some. This
+	// waits until such a count has given up at one of the group's partitions.
+	lead.tx.Select(0)
+	lead.tx.CountKeys()
 	g.publishers = g.publishers[:0]
 	for _, m := range g.members {
 		g.publishers, err = append(g.publishers, m.w.messages.publisher), cmp.Or(err, m.err)
@@ -157,6 +163,7 @@ func (m *groupMember) runShare(commands []batch.Command, index int16) {
 		}
 	}
 	m.w.turn.endSection()
+	m.w.messages.publisher.Postpone(false) // nobody reads the replies of PUBLISH, so it need not pin its channel
 	for rest := m.share; len(rest) > 0 && m.err == nil; {
 		var done int
 		done, m.err = m.runPreemptibly(rest)

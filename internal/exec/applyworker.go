@@ -260,9 +260,10 @@ func (aw *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
 // result of lock.
 func (aw *applyWorker) begin(first *batch.Command, keys []keyspace.Key) (locked bool) {
 	locked = aw.lock(keys)
-	aw.w.messages.beforeEffects()
 	if aw.member != nil {
 		aw.member.beforeUnit(first)
+	} else {
+		aw.w.messages.beforeEffects()
 	}
 	return locked
 }

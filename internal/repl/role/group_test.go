@@ -182,3 +182,45 @@ func TestBacklogLooksTheSameAsFromOneWorker(t *testing.T) {
 		}
 	}
 }
+
+// A subscription to a pinned channel stops the world, and so would wait for the slow write.
+func TestGroupLeavesNoChannelPinned(t *testing.T) {
+	r := newSlowReplica(t)
+	r.apply(r.keys.Replace(strings.Repeat("set $c 1; publish news x; set $e 1; set $f 1;", 1000)))
+	result := r.start("sunionstore $a $b")
+	slow := r.running("$a")[0]
+	r.ask("subscribe news", ":1")
+	close(slow)
+	testkit.NoError(t, <-result)
+}
+
+// Each transaction deletes one key and adds another, mostly in the share of another apply worker.
+func TestKeyCountShowsNoPartOfAGroup(t *testing.T) {
+	const keys = 500
+	r := newReplica(t, 16)
+	var fill, move strings.Builder
+	for i := range keys {
+		fmt.Fprintf(&fill, "set a%d 1;", i)
+		fmt.Fprintf(&move, "multi; getdel a%d; set b%[1]d 1; exec;", i)
+	}
+	r.apply(fill.String())
+	back := strings.NewReplacer(" a", " b", " b", " a").Replace(move.String())
+	inputs, result := [][]byte{encode(t, move.String()), encode(t, back)}, make(chan error, 1)
+	go func() {
+		var err error
+		for i := 0; i < testkit.Cases(200, 5000) && err == nil; i++ {
+			_, _, err = r.stream.Apply(inputs[i%2])
+		}
+		result <- err
+	}()
+	counts := slices.Repeat([][]string{{"dbsize"}}, 50)
+	for c := r.dial(); len(result) == 0 && !t.Failed(); {
+		for _, reply := range c.Pipeline(counts...) {
+			if n := reply.Int(); n != keys {
+				t.Errorf("DBSIZE is %d, want %d", n, keys)
+				break
+			}
+		}
+	}
+	testkit.NoError(t, <-result)
+}
