@@ -155,7 +155,6 @@ func NewEngine(o Options) *Engine {
 			Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays, Limiter: o.Limiter,
 		},
 		Durability: Durability{feed: o.Feed},
-		pins:       channelPins{byHash: map[uint64]int{}},
 	}
 	e.Sessions = session.Registry{
 		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),

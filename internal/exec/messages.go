@@ -26,9 +26,9 @@ type messages struct {
 	tracker   invalidator
 
 	// See messages_pins.go.
-	pinning      bool     // messages are postponed, and others may subscribe meanwhile
-	pinned       []uint64 // the hashes of the channels that the worker has pinned
-	keepsOutPins bool
+	pinning bool     // messages are postponed, and others may subscribe meanwhile
+	pinned  []uint64 // the hashes of the channels that the worker has pinned
+	keptOut uint64   // the stripes that it has locked
 }
 
 // init sets up the mailbox and the senders for worker w.
@@ -84,7 +84,9 @@ func (p *messages) afterEffects() {
 		p.sendPostponed()
 	}
 	p.pinning = false
-	p.unpin()
+	if len(p.pinned) > 0 {
+		p.unpin()
+	}
 }
 
 func (p *messages) sendPostponed() {

@@ -1,7 +1,8 @@
 package exec
 
 import (
-	"slices"
+	"math"
+	"math/bits"
 	"strings"
 	"sync"
 
@@ -19,10 +20,11 @@ import (
 // pins out while it runs. If one is pinned, it stops the world instead, which waits for the publishers and cannot be
 // starved by them. That is rare, because a pin mostly lasts a microsecond.
 
-// channelPins is the pinned channels of a server.
-type channelPins struct {
-	mu     sync.Mutex     // comes after the partitions, and before the hub's lock
+// channelPins is the pinned channels of a server, in stripes by their hashes. A uint64 is a set of stripes.
+type channelPins [64]struct {
+	mu     sync.Mutex     // the stripes come after the partitions, in ascending order, and before the hub's lock
 	byHash map[uint64]int // the number of publishers
+	_      [48]byte
 }
 
 // pinBytes is about how much memory a pin takes.
@@ -35,42 +37,36 @@ func (p *messages) pin(channel []byte) {
 		return
 	}
 	p.pinned = append(p.pinned, hash)
-	pins := &p.w.engine.pins
-	pins.mu.Lock()
-	defer pins.mu.Unlock()
-	pins.byHash[hash]++
+	stripe := &p.w.engine.pins[hash%64]
+	stripe.mu.Lock()
+	defer stripe.mu.Unlock()
+	if stripe.byHash == nil {
+		stripe.byHash = map[uint64]int{}
+	}
+	stripe.byHash[hash]++
 }
 
 // unpin ends the worker's pins.
 func (p *messages) unpin() {
-	if len(p.pinned) == 0 {
-		return
-	}
-	pins := &p.w.engine.pins
-	pins.mu.Lock()
-	defer pins.mu.Unlock()
-	for _, hash := range p.pinned {
-		if pins.byHash[hash] > 1 {
-			pins.byHash[hash]--
-		} else {
-			delete(pins.byHash, hash)
-		}
-	}
 	const maxKept = 1024
+	many := len(p.pinned) > maxKept
+	for _, hash := range p.pinned {
+		stripe := &p.w.engine.pins[hash%64]
+		stripe.mu.Lock()
+		if stripe.byHash[hash] > 1 {
+			stripe.byHash[hash]--
+		} else {
+			delete(stripe.byHash, hash)
+		}
+		if many && len(stripe.byHash) == 0 {
+			stripe.byHash = nil // a map never shrinks
+		}
+		stripe.mu.Unlock()
+	}
 	p.pinned = p.pinned[:0]
-	if cap(p.pinned) > maxKept {
+	if many {
 		p.pinned = nil
-		pins.byHash = shrunk(pins.byHash)
 	}
-}
-
-// shrunk returns a copy of m that takes only the memory which its entries need.
-func shrunk(m map[uint64]int) map[uint64]int {
-	small := make(map[uint64]int, len(m))
-	for hash, n := range m {
-		small[hash] = n
-	}
-	return small
 }
 
 // changesSubscriptions reports whether spec is SUBSCRIBE, UNSUBSCRIBE, one of their variants, or RESET.
@@ -78,34 +74,56 @@ func changesSubscriptions(spec *command.Spec) bool {
 	return spec.Is(command.AllowSubscribed) && (spec.Is(command.PubSub) || spec.Name == "reset")
 }
 
-// keepOutPins is for a command of s that changesSubscriptions. If it would change the receivers of a pinned channel,
-// keepOutPins returns false. Otherwise nobody can pin a channel until admitPins.
+// keepOutPins is for a command of s that changesSubscriptions. If that may change the receivers of a pinned channel,
+// keepOutPins returns false. Otherwise nobody can pin such a channel until admitPins.
 func (p *messages) keepOutPins(c *command.Ctx, s *session.Session) bool {
 	pins := &p.w.engine.pins
-	pins.mu.Lock()
-	if len(pins.byHash) > 0 && pins.meets(c, s.Push.Listener) {
-		pins.mu.Unlock()
-		return false
+	hashes, anyChannel := affectedChannels(make([]uint64, 0, 8), c, s.Push.Listener)
+	if anyChannel {
+		p.keptOut = math.MaxUint64
 	}
-	p.keepsOutPins = true
-	return true
+	for _, hash := range hashes {
+		p.keptOut |= 1 << (hash % 64)
+	}
+	isPinned := false
+	for set := p.keptOut; set != 0; set &= set - 1 {
+		stripe := &pins[bits.TrailingZeros64(set)]
+		stripe.mu.Lock()
+		isPinned = isPinned || anyChannel && len(stripe.byHash) > 0
+	}
+	for _, hash := range hashes {
+		isPinned = isPinned || pins[hash%64].byHash[hash] > 0
+	}
+	if isPinned {
+		p.admitPins()
+	}
+	return !isPinned
 }
 
 // admitPins undoes keepOutPins, if that has succeeded.
 func (p *messages) admitPins() {
-	if p.keepsOutPins {
-		p.keepsOutPins = false
-		p.w.engine.pins.mu.Unlock()
+	for ; p.keptOut != 0; p.keptOut &= p.keptOut - 1 {
+		p.w.engine.pins[bits.TrailingZeros64(p.keptOut)].mu.Unlock()
 	}
 }
 
-// meets reports whether c may change the receivers of a pinned channel. Any pattern may. listener is nil for a client
-// that has never subscribed.
-func (pins *channelPins) meets(c *command.Ctx, listener *pubsub.Client) bool {
-	isPinned := func(channel []byte) bool { return pins.byHash[dict.Hash(channel)] > 0 }
-	if names := c.Argv[1:]; len(names) > 0 {
-		return strings.HasPrefix(c.Spec.Name, "p") || slices.ContainsFunc(names, isPinned)
+// affectedChannels appends the hashes of the channels whose receivers c may change. With a pattern, that may be any
+// channel. listener is nil for a client that has never subscribed.
+func affectedChannels(hashes []uint64, c *command.Ctx, listener *pubsub.Client) (_ []uint64, anyChannel bool) {
+	switch names := c.Argv[1:]; {
+	case len(names) > 0 && strings.HasPrefix(c.Spec.Name, "p"):
+		return nil, true
+	case len(names) > 0 || listener == nil:
+		for _, name := range names {
+			hashes = append(hashes, dict.Hash(name))
+		}
+		return hashes, false
 	}
-	return listener != nil && (listener.Count(pubsub.Pattern) > 0 ||
-		listener.Any(pubsub.Channel, isPinned) || listener.Any(pubsub.Shard, isPinned))
+	add := func(name []byte) bool {
+		hashes = append(hashes, dict.Hash(name))
+		return false
+	}
+	listener.Any(pubsub.Channel, add)
+	listener.Any(pubsub.Shard, add)
+	return hashes, listener.Count(pubsub.Pattern) > 0
 }

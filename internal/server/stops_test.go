@@ -168,3 +168,45 @@ func TestKeysAreCountedWithoutTheChangesOfASlowCommand(t *testing.T) {
 	receive(t, far, "1")
 	wantText(t, r.do("DBSIZE"), "4")
 }
+
+// Each transaction reports how many receivers its two messages had. That has to agree with what the subscriber hears.
+func TestPublishCountsItsReceiversWhileTheyComeAndGo(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 2)
+	publisher, subscriber := client(t, r.Server), r.dial() // on different loops
+	var counted int64
+	stop, stopped := make(chan struct{}, 1), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		publish := []string{"PUBLISH", "news", "m"}
+		for len(stop) == 0 {
+			all := publisher.Pipeline([]string{"MULTI"}, publish, []string{"INCR", "n"}, publish, []string{"EXEC"})
+			counts := all[4]
+			if counts.Elems[0].Int() != counts.Elems[2].Int() {
+				t.Errorf("the messages of one transaction had %s receivers", flat(counts))
+			}
+			counted += 2 * counts.Elems[0].Int()
+		}
+	}()
+	var heard int64
+	for round := 0; round < 1000 || heard == 0; round++ {
+		kind := []string{"", "P"}[round%2]
+		send(t, subscriber, kind+"SUBSCRIBE news")
+		for left := 2; left > 0; {
+			reply, err := subscriber.ReceiveAny()
+			testkit.NoError(t, err)
+			if strings.HasSuffix(reply.Elems[0].Text, "message") {
+				heard++
+				continue
+			}
+			left--
+			if left == 1 {
+				send(t, subscriber, kind+"UNSUBSCRIBE")
+			}
+		}
+	}
+	stop <- struct{}{}
+	<-stopped
+	if heard != counted {
+		t.Errorf("the subscriber has heard %d messages, and PUBLISH has counted %d", heard, counted)
+	}
+}
