@@ -98,16 +98,11 @@ func (t *Cursors) remove(k *Cursor) {
 	t.count(k, -1)
 }
 
-// Len returns the number of idle cursors, without those that have lost their index.
-func (t *Cursors) Len() (n int64) {
+// Len returns the number of idle cursors. Those that have lost their index count until the next Expire.
+func (t *Cursors) Len() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, k := range t.idle {
-		if !k.Index.Dropped() {
-			n++
-		}
-	}
-	return n
+	return int64(len(t.idle))
 }
 
 // Take removes a cursor of ix and returns it, or nil. The caller parks or closes it.
