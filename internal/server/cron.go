@@ -266,17 +266,28 @@ func (k *housekeeper) sweep(tx *keyspace.Txn, until clock.Mono) (done bool) {
 // upkeep tracks the periodic maintenance of individual values, such as dropping the old producers of streams.
 type upkeep struct {
 	keyspace.Maintainer
-	due clock.Mono // start of the next pass; in the past while a pass is unfinished
+	ended clock.Mono    // when the last complete pass did
+	took  time.Duration // how long its last round worked
 }
 
-// upkeepPause is the time between two passes of housekeeper.maintain. It is below restPeriod, so that an idle server
-// does a pass in every round.
+// isDue reports whether a pass is unfinished, or the next should begin. A resting server waits a thousand times as long
+// as it has worked.
+func (u *upkeep) isDue(now clock.Mono, resting bool) bool {
+	pause := upkeepPause
+	if resting {
+		pause = max(pause, 1000*u.took)
+	}
+	return now.Sub(u.ended) >= pause
+}
+
+// upkeepPause is the least time between two passes of housekeeper.maintain. It is below restPeriod, so that an idle
+// server with few such values does a pass in every round.
 const upkeepPause = restPeriod / 2
 
 // maintain continues the periodic maintenance of individual values, for up to expireBudget. It runs on replicas too.
 func (k *housekeeper) maintain() {
 	began := clock.Real.Mono()
-	if began < k.upkeep.due || k.s.engine.State.Any(state.Loading) {
+	if !k.upkeep.isDue(began, k.resting.Load()) || k.s.engine.State.Any(state.Loading) {
 		return
 	}
 	for done := false; !done; {
@@ -289,7 +300,8 @@ func (k *housekeeper) maintain() {
 			}
 		})
 	}
-	k.upkeep.due = clock.Real.Mono().Add(upkeepPause)
+	k.upkeep.ended = clock.Real.Mono()
+	k.upkeep.took = k.upkeep.ended.Sub(began)
 }
 
 // The search for large keys takes about searchTime of each round. Each step covers searchBuckets

@@ -3,6 +3,7 @@ package server
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
@@ -22,6 +23,22 @@ func TestRest(t *testing.T) {
 	c.MustDo("SET", "k", "v", "PX", "300")
 	testkit.Eventually(t, "an end of the rest", func() bool { return !s.housekeeper.resting.Load() })
 	testkit.Eventually(t, "the key's end", func() bool { return expired(s) == 1 })
+}
+
+func TestRestingServerSpacesLongPassesOfUpkeep(t *testing.T) {
+	passes := func(resting bool) (n int) {
+		u := upkeep{took: 10 * time.Millisecond}
+		for now := clock.Mono(0); now.Sub(0) <= time.Minute; now = now.Add(restPeriod) {
+			if u.isDue(now, resting) {
+				u.ended = now
+				n++
+			}
+		}
+		return n
+	}
+	if busy, resting := passes(false), passes(true); busy != 60 || resting != 6 {
+		t.Errorf("%d passes in a busy minute and %d in a resting one, want 60 and 6", busy, resting)
+	}
 }
 
 // expired is how many keys have expired.
