@@ -9,6 +9,7 @@ import (
 const (
 	tableBits = 16
 	tableSize = 1 << tableBits
+	shortRun  = 16 // literals
 )
 
 // Compressor holds the table of recent positions that finds repeats. The zero
@@ -49,12 +50,22 @@ func (c *Compressor) Append(dst, src []byte, maxLen int) ([]byte, bool) {
 		if literals+4 >= room {
 			return dst, false
 		}
+		if at := len(out); literals <= 1+shortRun && cap(out)-at > shortRun && len(src)-from >= shortRun {
+			// A copy of fixed size needs no call. What follows overwrites the excess.
+			room := (*[1 + shortRun]byte)(out[at : at+1+shortRun])
+			room[0] = byte(pos - from - 1)
+			*(*[shortRun]byte)(room[1:]) = [shortRun]byte(src[from:])
+			out = out[:at+literals]
+		} else {
+			out = appendLiterals(out, src[from:pos])
+		}
 		n := matchLen(src, ref, pos)
-		out = appendRepeat(appendLiterals(out, src[from:pos]), pos-ref, n)
+		out = appendRepeat(out, pos-ref, n)
 		from = pos + n
 		if from < len(src)-2 { // of the positions inside the repeat only the last two are remembered
-			c.table[hash3(src[from-2:])] = base + uint32(from-2)
-			c.table[hash3(src[from-1:])] = base + uint32(from-1)
+			four := binary.BigEndian.Uint32(src[from-2 : from+2])
+			c.table[hashOf(four>>8)] = base + uint32(from-2)
+			c.table[hashOf(four&0xffffff)] = base + uint32(from-1)
 		}
 	}
 }
@@ -90,8 +101,6 @@ func (c *Compressor) nextRepeat(src []byte, base uint32, pos, end int) (at, ref 
 // hashOf is the reference compressor's hash of three bytes, of which the first is the highest.
 func hashOf(three uint32) uint16 { return uint16(three>>8 - three*5) }
 
-func hash3(p []byte) uint16 { return hashOf(uint32(p[2]) | uint32(p[1])<<8 | uint32(p[0])<<16) }
-
 // matchLen returns the length of the match between pos and ref, whose first three bytes are known to be equal. Like the
 // reference compressor, it excludes the last two bytes of the input, except that a resulting limit of 17 or 18 bytes is
 // raised to 19.
@@ -116,7 +125,7 @@ func matchLen(src []byte, ref, pos int) int {
 }
 
 // literalsSize is how many bytes appendLiterals appends for n literals.
-func literalsSize(n int) int { return n + (n+maxLiteral-1)/maxLiteral }
+func literalsSize(n int) int { return n + int(uint(n+maxLiteral-1)/maxLiteral) }
 
 // controlByteFor is 1 if a literal after n others would need a new control byte.
 func controlByteFor(n int) int { return literalsSize(n+1) - literalsSize(n) - 1 }

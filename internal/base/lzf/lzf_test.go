@@ -196,6 +196,8 @@ func BenchmarkDecompress(b *testing.B) {
 	}
 }
 
+func hash3(p []byte) uint16 { return hashOf(uint32(p[0])<<16 | uint32(p[1])<<8 | uint32(p[2])) }
+
 // naiveCompress makes the choices of the reference compressor, one byte at a time.
 func naiveCompress(src []byte, maxLen int) (out []byte, ok bool) {
 	seen := map[uint16]int{}
