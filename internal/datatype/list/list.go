@@ -131,6 +131,24 @@ func (l *List) Push(b []byte, front bool) {
 	}
 }
 
+// PushAll has the effect of a Push for each element. Call Grow with them first.
+func (l *List) PushAll(elements [][]byte, front bool) {
+	switch {
+	case len(elements) == 1 || front && !l.packed():
+		for _, b := range elements {
+			l.Push(b, front)
+		}
+	case l.packed():
+		size := 0
+		for _, b := range elements {
+			size += listpack.Size(b)
+		}
+		listpack.PushAll(l.room(size), elements, size, front)
+	default:
+		l.quick().PushAllBack(elements)
+	}
+}
+
 // Drop removes n elements from an end, or all there are.
 func (l *List) Drop(n int, front bool) {
 	switch {

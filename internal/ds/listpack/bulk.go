@@ -122,3 +122,23 @@ func AppendPositions(dst []Pos, lp []byte, skip int) []Pos {
 	}
 	return dst
 }
+
+// PushAll has the effect of inserting one text after the other at the front, or at the end. size is the sum of their
+// Sizes. They must not point into lp.
+func PushAll(lp []byte, texts [][]byte, size int, front bool) []byte {
+	off := offset(lp, End)
+	if front {
+		off = HeaderSize
+	}
+	lp = splice(lp, off, 0, size)
+	for i := range texts {
+		if front {
+			i = len(texts) - 1 - i
+		}
+		it := ItemOf(texts[i])
+		it.put(lp[off:])
+		off += it.Size()
+	}
+	addCount(lp, len(texts))
+	return lp
+}

@@ -42,9 +42,7 @@ func pushTo(c *command.Ctx, k keyspace.Key, e *edit, there, where bool, elements
 		e.List = list.New(c.Tx.Heap(k))
 	}
 	e.Grow(c.Settings.Limits, elements...)
-	for _, b := range elements {
-		e.Push(b, where)
-	}
+	e.PushAll(elements, where)
 	n := e.Len()
 	if there {
 		e.save(len(elements))

@@ -40,6 +40,20 @@ func (l List) PushBack(b []byte) {
 	t.count++
 }
 
+// PushAllBack makes the same nodes as a PushBack for each element, but fills each node at once.
+func (l List) PushAllBack(elements [][]byte) {
+	t := l.chain.root
+	for len(elements) > 0 {
+		l.PushBack(elements[0])
+		elements = elements[1:]
+		if n, size := l.chain.takesHowMany(l.chain.node(t.tail), elements); n > 0 {
+			l.chain.edit(t.tail).appendAll(elements[:n], size)
+			t.count += uint64(n)
+			elements = elements[n:]
+		}
+	}
+}
+
 // First is the first element of a list that is not empty. It is for a caller that is about to remove the element, and
 // so expands a compressed node.
 func (l List) First() listpack.Entry {

@@ -1,6 +1,10 @@
 package quicklist
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"sigrun/internal/ds/listpack"
+)
 
 // The fill of a list (list-max-listpack-size) limits its nodes. A positive fill is a number of elements, and a negative
 // fill selects one of five sizes in bytes.
@@ -68,11 +72,24 @@ func isLarge(n, fill int) bool {
 // takes reports whether node n, if there is one, has room for an element of size
 // bytes.
 func (c chain) takes(n *node, size int) bool {
-	fill := c.fill()
-	if n == nil || n.plain() || isLarge(size, fill) {
-		return false
+	return n != nil && !n.plain() && hasRoom(c.fill(), n.size(c.h), n.count(), size)
+}
+
+// hasRoom reports whether a listpack of that many bytes and elements takes an element of size bytes.
+func hasRoom(fill, bytes, count, size int) bool {
+	return !isLarge(size, fill) && !Exceeds(fill, bytes+size+entryOverhead, count+1)
+}
+
+// takesHowMany returns for how many of the first elements node n has room, and their size in a listpack.
+func (c chain) takesHowMany(n *node, elements [][]byte) (count, size int) {
+	if n.plain() {
+		return 0, 0
 	}
-	return !Exceeds(fill, n.size(c.h)+size+entryOverhead, n.count()+1)
+	fill, bytes, held := c.fill(), n.size(c.h), n.count()
+	for ; count < len(elements) && hasRoom(fill, bytes+size, held+count, len(elements[count])); count++ {
+		size += listpack.Size(elements[count])
+	}
+	return count, size
 }
 
 func (c chain) fill() int { return int(c.root.fill) }

@@ -21,14 +21,26 @@ func (c chain) edit(r offheap.Ref) packNode {
 
 // insert adds an element before position p. The caller updates the root's count.
 func (e packNode) insert(p listpack.Pos, it listpack.Item) {
-	e.chain.shield(e.ref)
-	n := e.node
-	block, off := n.room(e.chain.h), n.offset()
-	if total := listpack.Bytes(block[off:]); off+total+it.Size() > len(block) {
-		block, off = e.makeRoom(block, it.Size(), false)
-	}
+	block, off := e.prepareGrowth(it.Size())
 	listpack.Insert(block[off:], p, it)
-	n.setPack(n.count()+1, off)
+	e.node.setPack(e.node.count()+1, off)
+}
+
+// appendAll adds elements, which take size bytes, at the end of the node. The caller updates the root's count.
+func (e packNode) appendAll(elements [][]byte, size int) {
+	block, off := e.prepareGrowth(size)
+	listpack.PushAll(block[off:], elements, size, false)
+	e.node.setPack(e.node.count()+len(elements), off)
+}
+
+// prepareGrowth lets the listpack grow by extra bytes, and returns its block and its offset.
+func (e packNode) prepareGrowth(extra int) (block []byte, off int) {
+	e.chain.shield(e.ref)
+	block, off = e.node.room(e.chain.h), e.node.offset()
+	if total := listpack.Bytes(block[off:]); off+total+extra > len(block) {
+		return e.makeRoom(block, extra, false)
+	}
+	return block, off
 }
 
 // prepend adds an element at the front of the node. The caller updates the root's count.
