@@ -21,3 +21,20 @@ func TestBoundsOfABoxAgreeWithTheDistance(t *testing.T) {
 		}
 	}
 }
+
+func TestBoundsOfACircleAgreeWithTheDistance(t *testing.T) {
+	chance := rng.New(1)
+	around := func(x float64) float64 { return (2*chance.Float64() - 1) * x }
+	for range 20_000 {
+		center, scale := Point{around(LonMax), around(LatMax)}, math.Pow(10, -8*chance.Float64())
+		p := Point{
+			math.Remainder(center.Lon+around(360*scale), 360),
+			max(LatMin, min(center.Lat+around(LatMax*scale*chance.Float64()), LatMax)),
+		}
+		s := Shape{Kind: Circle, Center: center, Unit: 1, Radius: Distance(center, p)}
+		s.Cover(nil)
+		if _, in := s.Contains(p); !in {
+			t.Fatalf("%v is not in %+v", p, s)
+		}
+	}
+}

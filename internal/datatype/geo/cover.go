@@ -15,7 +15,9 @@ func (s *Shape) Cover(dst []Range) []Range {
 	first := len(dst)
 	dst, step := s.appendNeighbours(dst)
 	var room [2]area
-	for _, a := range s.extent().split(room[:0]) {
+	extent := s.extent()
+	s.lonReach = extent.high.Lon - s.Center.Lon
+	for _, a := range extent.split(room[:0]) {
 		b := blockOf(a, step)
 		for x := b.west; x <= b.east; x++ {
 			for y := b.south; y <= b.north; y++ {

@@ -49,8 +49,9 @@ type Shape struct {
 	Corners       []Point
 	Unit          float64 // in meters
 
-	bounds area
-	cosine float64 // cosine of the center's latitude
+	bounds   area
+	cosine   float64 // cosine of the center's latitude
+	lonReach float64 // how many degrees a circle reaches to the east and to the west
 }
 
 // Kind is the kind of a Shape.
@@ -71,6 +72,9 @@ func (s *Shape) Contains(p Point) (meters float64, in bool) {
 		reach := s.Radius * s.Unit
 		// The north-south distance is a cheap lower bound. The margin allows for rounding.
 		if latDistance(p.Lat, s.Center.Lat) > reach*(1+1e-9) {
+			return 0, false
+		}
+		if apart := math.Abs(p.Lon - s.Center.Lon); min(apart, 360-apart) > s.lonReach*(1+1e-6)+1e-9 {
 			return 0, false
 		}
 		meters = distance(s.Center, s.cosine, p)
