@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 )
 
 const headerSize = 8
@@ -106,16 +107,13 @@ func Find(s []byte, v int64) (i int, found bool) {
 	if n == 0 || get(p, w, n-1) < v { // sets are often filled in order
 		return n, false
 	}
-	lo, hi := 0, n
-	for lo < hi {
-		mid := int(uint(lo+hi) >> 1)
-		if get(p, w, mid) < v {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
+	// A borrow takes the place of a branch, which would be mispredicted in half of the steps.
+	const sign = 1 << 63
+	for ; n > 1; n -= n / 2 {
+		_, below := bits.Sub64(uint64(get(p, w, i+n/2-1))^sign, uint64(v)^sign, 0)
+		i += n / 2 & -int(below)
 	}
-	return lo, lo < n && get(p, w, lo) == v
+	return i, get(p, w, i) == v
 }
 
 // Add puts v into s and reports whether it was new.

@@ -42,7 +42,7 @@ func (o *outcome) begin(heap *offheap.Heap, least, most int, merges bool) {
 		o.small, o.spill = true, lists.Get().(*[maxListed]zset.Element)
 	default:
 		o.large = zset.NewLarge(heap)
-		o.large.Reserve(least)
+		o.large.Reserve(min(most, least+least/2)) // a table that is too small is rebuilt several times
 	}
 }
 
