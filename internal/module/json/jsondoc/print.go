@@ -251,7 +251,7 @@ func (p *Printer) advance(dst []byte) []byte {
 	level := p.level + len(p.open)
 	marks := punctuation[c.container.Kind()]
 
-	if c.More() && len(c.run) == 0 { // a leaf begins
+	if len(c.run) == 0 && c.More() && p.Compact() { // a leaf begins
 		if leaf := c.container.itemsFrom(c.next); p.mayPrintWhole(leaf) {
 			dst, c.next = c.container.appendRun(dst, leaf, c.next, p.notation)
 			return dst
