@@ -75,12 +75,20 @@ func (w workload) measure(servers []*server, rounds int) []float64 {
 		}
 	}
 	repetitions := w.warmUp(willing)
-	for range rounds {
+	for rounds > 0 {
+		cost := time.Nanosecond
 		for i, s := range servers {
 			if micros[i] != rig.None {
-				spent := breadth.CPUMicros(s.Node, s.prepare(w, repetitions))
-				micros[i] = min(micros[i], spent/float64(repetitions*len(w.measured)))
+				cost = max(cost, s.costOf(func() {
+					spent := breadth.CPUMicros(s.Node, s.prepare(w, repetitions))
+					micros[i] = min(micros[i], spent/float64(repetitions*len(w.measured)))
+				}))
 			}
+		}
+		if cost < roundTime/4 && repetitions < maxRepetitions { // a disturbance has misled the warm-up
+			repetitions = toFillRound(repetitions, cost)
+		} else {
+			rounds--
 		}
 	}
 	return micros
@@ -96,25 +104,26 @@ func (s *server) try(w workload, repetitions int) error {
 func (w workload) warmUp(servers []*server) (repetitions int) {
 	const growth = 16
 	for repetitions = 1; ; repetitions *= growth {
-		cost := w.highestCost(servers, repetitions)
-		if cost*growth > roundTime { // perhaps only because of work that the last workload has left behind
-			cost = min(cost, w.highestCost(servers, repetitions))
+		cost := time.Nanosecond
+		for _, s := range servers {
+			cost = max(cost, s.costOf(func() { breadth.Exchange(s.Node, s.prepare(w, repetitions)) }))
 		}
 		if cost*growth > roundTime || repetitions*growth >= maxRepetitions {
-			return min(max(1, int(time.Duration(repetitions)*roundTime/cost)), maxRepetitions)
+			return toFillRound(repetitions, cost)
 		}
 	}
 }
 
-// highestCost runs a round, and returns the CPU time of the slowest server.
-func (w workload) highestCost(servers []*server, repetitions int) time.Duration {
-	cost := time.Nanosecond
-	for _, s := range servers {
-		before := rig.CPUNanos(s.Node)
-		breadth.Exchange(s.Node, s.prepare(w, repetitions))
-		cost = max(cost, time.Duration(rig.CPUNanos(s.Node)-before))
-	}
-	return cost
+// toFillRound scales repetitions that have had this cost to roundTime.
+func toFillRound(repetitions int, cost time.Duration) int {
+	return min(max(1, int(time.Duration(repetitions)*roundTime/cost)), maxRepetitions)
+}
+
+// costOf returns the CPU time that s spends during work.
+func (s *server) costOf(work func()) time.Duration {
+	before := rig.CPUNanos(s.Node)
+	work()
+	return time.Duration(rig.CPUNanos(s.Node) - before)
 }
 
 // prepare makes s ready for a round of w, and returns the pipelines of that round. No pipeline ends inside a
