@@ -18,7 +18,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/bits"
 )
 
 const headerSize = 8
@@ -103,17 +102,18 @@ func put(p []byte, width, i int, v int64) {
 // above it.
 func Find(s []byte, v int64) (i int, found bool) {
 	w, n := width(s), Len(s)
-	p := s[headerSize : headerSize+n*w]
-	if n == 0 || get(p, w, n-1) < v { // sets are often filled in order
+	// The 8 bytes that end with an integer reach back into the header at most, so one load serves all widths.
+	shift := uint(64-8*w) % 64
+	endingAt := func(end int) int64 { return int64(binary.LittleEndian.Uint64(s[end:headerSize+end])) >> shift }
+	if n == 0 || endingAt(n*w) < v { // sets are often filled in order
 		return n, false
 	}
-	// A borrow takes the place of a branch, which would be mispredicted in half of the steps.
-	const sign = 1 << 63
-	for ; n > 1; n -= n / 2 {
-		_, below := bits.Sub64(uint64(get(p, w, i+n/2-1))^sign, uint64(v)^sign, 0)
-		i += n / 2 & -int(below)
+	for start := 0; n > 1; n -= n / 2 {
+		if endingAt(start+n/2*w) < v {
+			start, i = start+n/2*w, i+n/2
+		}
 	}
-	return i, get(p, w, i) == v
+	return i, endingAt((i+1)*w) == v
 }
 
 // Add puts v into s and reports whether it was new.
