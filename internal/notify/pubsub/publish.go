@@ -14,6 +14,8 @@ type Publisher struct {
 	loop      int
 	frame     []byte // the message that is being published
 	postponed postponed
+
+	_ [128]byte // the publishers of all loops are allocated side by side
 }
 
 // NewPublisher returns a publisher for the event loop with index loop, or for another goroutine if loop is -1.
