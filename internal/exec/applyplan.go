@@ -259,3 +259,7 @@ func (pl *plan) workerOf(partition int) int {
 	}
 	return -1
 }
+
+func mayBeSlow(cmd *batch.Command) bool {
+	return cmd.Kind == batch.Change && cmd.Spec.Preemptible(len(cmd.Argv))
+}

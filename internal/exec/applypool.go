@@ -14,7 +14,6 @@ import (
 // have arrived than it could run in the time that it takes to wake the others, those run them as a group
 // (applygroup.go).
 type applyPool struct {
-	formerPool
 	lead    *applyWorker
 	members []*groupMember // empty until a group is first wanted
 	cpus    int

@@ -25,7 +25,6 @@ import (
 // between never existed on the original server, so clients must not see them. While an AOF loads, clients get no data
 // anyway (replay.go). A replica has to keep them out (applygroup.go).
 type applyWorker struct {
-	formerWorker
 	w     *worker
 	s     *session.Session
 	share []batch.Command // this worker's part of a split batch
