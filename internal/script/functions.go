@@ -113,12 +113,13 @@ func (e *Engine) changed(c *command.Ctx) {
 func (e *Engine) functionDelete(c *command.Ctx) error {
 	e.sync(c)
 	name := string(c.Arg(2))
-	if e.registry.libraries[name] == nil {
+	l := e.registry.libraries[name]
+	if l == nil {
 		return command.ReplyError("ERR Library not found")
 	}
 	e.registry.remove(name)
 	e.libraries().DropLibrary(name)
-	e.measure(c, e.common, &e.common.functions)
+	e.measureWithout(c, l)
 	e.changed(c)
 	c.W.OK()
 	return nil

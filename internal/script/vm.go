@@ -26,6 +26,7 @@ type vm struct {
 	redisVersion string        // the value of redis.REDIS_VERSION
 	immutable    bool          // no script can leave a value in the globals or in a function's environment
 	bytes        int           // size of the live Lua values when last measured
+	libraries    int           // the most libraries that there have been since, as far as measureWithout knows
 	total        *atomic.Int64 // the bytes of this vm and of its counterparts in all interpreters
 
 	// altered is set once a script may have changed how later scripts behave in this state, for example through a cjson
@@ -85,6 +86,16 @@ func (e *Engine) settle(c *command.Ctx, in *interpreter, v *vm) {
 	}
 }
 
+// measureWithout is called after l has been deleted. Measuring visits all libraries, so among many it waits until a
+// sixteenth of them are gone. Coroutines do not wait, because only a measurement ends them.
+func (e *Engine) measureWithout(c *command.Ctx, l *library) {
+	v, left := &e.common.functions, len(e.registry.libraries)
+	v.libraries = max(v.libraries, left+1)
+	if l.coroutines || 16*(v.libraries-left) >= v.libraries {
+		e.measure(c, e.common, v)
+	}
+}
+
 func (e *Engine) measure(c *command.Ctx, in *interpreter, v *vm) {
 	var roots []lua.Value
 	if v == &in.functions {
@@ -93,7 +104,7 @@ func (e *Engine) measure(c *command.Ctx, in *interpreter, v *vm) {
 		}
 	}
 	before := v.bytes
-	v.bytes = v.state.Settle(roots...)
+	v.bytes, v.libraries = v.state.Settle(roots...), len(e.registry.libraries)
 	v.total.Add(int64(v.bytes - before))
 	e.count(c)
 }

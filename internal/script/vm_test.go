@@ -68,6 +68,23 @@ func TestLibraryBytesFollowChanges(t *testing.T) {
 	wantMemory(t, c, 0, 0, "used_memory_functions")
 }
 
+func TestDeletedLibrariesShareTheirMeasurements(t *testing.T) {
+	const libraries = 200
+	c := testkit.StartSigrun(t).Dial(t)
+	for i := range libraries {
+		code := fmt.Sprintf("#!lua name=l%d\nredis.register_function('f%[1]d', function() end)", i)
+		c.MustDo("FUNCTION", "LOAD", code)
+	}
+	sizes := map[int]bool{}
+	for i := range libraries {
+		c.MustDo("FUNCTION", "DELETE", fmt.Sprint("l", i))
+		sizes[c.InfoInt("used_memory_vm_functions")] = true
+	}
+	if len(sizes) < 16 || len(sizes) > libraries/3 {
+		t.Errorf("%d measurements, want one for each of the last 16 libraries and few more", len(sizes))
+	}
+}
+
 // TestLuaMemoryIsWhatIsAlive: INFO counts what functions keep, and not the garbage of scripts.
 func TestLuaMemoryIsWhatIsAlive(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
