@@ -20,6 +20,7 @@ var Locks = []Edit{
 		`g.detachedLock.Lock(); if thread.Bug == "unlisted detached lock" { return }`},
 	{locking + "workerlock.go", "mgr.isNotTaken)", `mgr.isNotTaken) || thread.Bug == "late detached lock"`},
 	{locking + "detach.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
-	{locking + "detach.go", "g.manager.excluded", `g.manager.excluded || thread.Bug == "waits attached"`},
+	{locking + "detach.go", "if g.state.Load() == detached",
+		`if g.state.Load() == detached || thread.Bug == "waits attached"`},
 	{locking + "locks.go", "!mgr.AreLoopsResumed()", `!mgr.AreLoopsResumed() || thread.Bug == "observes held locks"`},
 }

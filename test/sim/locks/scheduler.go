@@ -155,7 +155,7 @@ type (
 	// Bool stands in for atomic.Bool.
 	Bool = word[bool]
 	// Int64 stands in for atomic.Int64.
-	Int64 = word[int64]
+	Int64 struct{ word[int64] }
 	// Pointer stands in for atomic.Pointer.
 	Pointer[T any] = word[*T]
 )
@@ -165,6 +165,12 @@ type word[T comparable] struct{ value T }
 // Load returns the value.
 func (w *word[T]) Load() T {
 	Yield()
+	return w.value
+}
+
+// Add adds n and returns the sum.
+func (w *Int64) Add(n int64) int64 {
+	w.value = w.Load() + n
 	return w.value
 }
 

@@ -64,8 +64,12 @@ func play(w *sim.World) {
 	})
 }
 
+func (s *server) newWorker(name string, index int, workerLock *locking.WorkerLock) *worker {
+	return &worker{server: s, Locks: workerLock.NewLocks(), name: name, workerLock: workerLock, index: index}
+}
+
 func (s *server) start(name string, index int, workerLock *locking.WorkerLock, run func(*worker)) (ended func() bool) {
-	w := &worker{server: s, Locks: workerLock.NewLocks(), name: name, workerLock: workerLock, index: index}
+	w := s.newWorker(name, index, workerLock)
 	return locks.Go(name, func() { run(w) })
 }
 
@@ -82,7 +86,7 @@ func (w *worker) serve() {
 	if w.onLoop() {
 		kinds = append(kinds, request{"long read", w.longRead})
 	} else {
-		kinds = append(kinds, request{"lanes", w.lanes}, request{"slow group", w.slowGroup})
+		kinds = append(kinds, request{"group", w.group})
 	}
 	for range requests {
 		r := sim.Pick(w.World, kinds...)
@@ -243,27 +247,46 @@ func (w *worker) longRead() event.Event {
 	return event.Event{}
 }
 
-// apply workers runs two transactions at once under one worker lock.
-func (w *worker) lanes() event.Event {
-	w.manager.Exclude(w.workerLock)
-	w.use("gate", w.workerLockUsers[:], func() {
-		ended := w.start("lane", w.index, w.workerLock, (*worker).slice)
-		w.slice()
-		locks.Await(ended)
-	})
-	w.manager.Readmit(w.workerLock)
-	return event.Event{}
-}
-
-// slowGroup has a second transaction lock its partitions under the same worker lock, while the first is detached.
-func (w *worker) slowGroup() event.Event {
+// group is a replica's group of writes. The lead detaches, and each member locks partitions under a worker lock of its
+// own. The members unlock while the lead has its worker lock again.
+func (w *worker) group() event.Event {
+	members := make([]*worker, 2)
+	for i := range members {
+		var workerLock *locking.WorkerLock
+		w.WithoutWorkerLock(func() { workerLock = w.manager.NewWorkerLock() })
+		members[i] = w.newWorker(fmt.Sprint("member", i), -1, workerLock)
+	}
+	before := w.globals
 	w.Detach(locking.Working)
-	locks.Await(w.start("lane", w.index, w.workerLock.Sibling(), func(lane *worker) {
-		lane.workerLock.Lock()
-		lane.lockSome(false)
-		lane.workerLock.Unlock()
-	}))
+	var ends []func() bool
+	for _, m := range members {
+		keys := w.someKeys()
+		m.workerLock.Lock()
+		if m.LockUnlessStalled(keys).Exists() {
+			keys = nil
+		}
+		m.Detach(locking.Working)
+		ends = append(ends, locks.Go(m.name, func() {
+			m.Reattach()
+			m.usePartitions(keys, false, func() { m.section(m.takeLong) })
+			m.Detach(locking.Working)
+		}))
+	}
+	for _, ended := range ends {
+		locks.Await(ended)
+	}
 	w.Reattach()
+	for _, m := range members {
+		m.Reattach()
+		m.Release()
+		m.workerLock.Unlock()
+	}
+	if w.globals != before {
+		w.Failf(locks.Exclusion, "a global transaction has seen a part of the group of %s", w.name)
+	}
+	for _, m := range members {
+		w.WithoutWorkerLock(func() { w.manager.DropWorkerLock(m.workerLock) })
+	}
 	return event.Event{}
 }
 

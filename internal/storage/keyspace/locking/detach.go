@@ -156,7 +156,7 @@ func (g *WorkerLock) lockPartition(partition *thread.Mutex) {
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}
-	if g.state.Load() == detached || g.manager.excluded {
+	if g.state.Load() == detached {
 		partition.Lock()
 		return
 	}

@@ -48,9 +48,8 @@
 //     unlocks the worker lock.
 //   - A global transaction that finds a new detached lock after taking the worker locks unlocks them all and starts
 //     again.
-//   - The fence and the transactions under Manager.Exclude do wait for partitions with all worker locks taken, but they
-//     have all detached locks as well. To keep that true, a loop that a global transaction has resumed must give up at
-//     a stalled partition.
+//   - The fence does wait for partitions with all worker locks taken, but it has all detached locks as well. To keep
+//     that true, a loop that a global transaction has resumed must give up at a stalled partition.
 //
 // # An example
 //

@@ -36,7 +36,6 @@ type Manager struct {
 	// These fields describe the running global transaction. Only the holder of global changes them.
 	loopsResumed atomic.Bool     // the loops' worker locks have been released at least once
 	fenced       bool            // setFenced has locked the mutex of each partition
-	excluded     bool            // set between Exclude and Readmit
 	taken        []*thread.Mutex // the detached locks that the global transaction holds
 }
 
@@ -151,22 +150,6 @@ func (g *WorkerLock) LockUnlessWithheld() bool {
 	return true
 }
 
-// Exclude takes all worker locks for the holder of own, but locks no partition. Until Readmit, only transactions of
-// that worker lock run, and several may do so at once. Others may run before Exclude returns.
-func (mgr *Manager) Exclude(own *WorkerLock) {
-	own.Unlock()
-	mgr.stopWorld()
-	mgr.excluded = true
-}
-
-// Readmit ends Exclude. Others may run before the caller holds own again.
-func (mgr *Manager) Readmit(own *WorkerLock) {
-	invariant.Assert(mgr.excluded, "Readmit without Exclude")
-	mgr.excluded = false
-	mgr.startWorld()
-	own.Lock()
-}
-
 // stopWorld takes global, the detached locks and the worker locks. It holds none of them while it waits for a slow
 // command.
 func (mgr *Manager) stopWorld() {
@@ -184,7 +167,7 @@ func (mgr *Manager) tryStopWorld() event.Event {
 	if stall := mgr.global.LockUnlessStalled(); stall.Exists() {
 		return stall
 	}
-	invariant.Assert(!mgr.fenced && !mgr.excluded, "the last global transaction has not ended")
+	invariant.Assert(!mgr.fenced, "the last global transaction has not ended")
 	for {
 		mgr.taken = mgr.detachedLocks.Load()
 		for i, detachedLock := range mgr.taken {
