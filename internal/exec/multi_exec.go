@@ -27,6 +27,7 @@ func (x *multiExecutor) lock(c *command.Ctx, s *session.Session) event.Event {
 	w.scope.reset()
 	if q.Scripts {
 		flags |= command.Write
+		w.admission.Recheck = true // only that check looks at what the scripts declare
 		isOpen := func(q session.Queued) bool { return q.Spec.RunsScript() && !w.isClosed(c, q.Spec, q.Argv) }
 		if slices.ContainsFunc(q.Commands, isOpen) {
 			return w.stopForScript()
