@@ -55,7 +55,8 @@ func setUser(c *command.Ctx) error {
 		return command.ReplyError("ERR Usernames can't contain spaces or null characters")
 	}
 	us, name, rules := usersOf(c), string(c.Argv[2]), texts(c.Argv[3:])
-	if lacksMemory(c, us.Get(name) == nil, rules) {
+	isNew := us.Get(name) == nil
+	if lacksMemory(c, isNew, rules) {
 		return budget.ErrMemory
 	}
 	edit, err := us.Edit(name, rules)
@@ -63,7 +64,9 @@ func setUser(c *command.Ctx) error {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	us.Commit(edit)
-	exec.WorldOf(c).ACLChanged()
+	if !isNew { // otherwise no session acts for the user
+		exec.WorldOf(c).ACLChanged()
+	}
 	exec.NoteEvent(c, history.ACLChange, "users changed")
 	c.W.OK()
 	return nil
