@@ -102,8 +102,7 @@ func (p *applyPool) applyPlanned(commands []batch.Command) (ran bool, err error)
 	lead.turn.endSection()
 	// To a count of the keys, each member is a transaction, and a count that began meanwhile might take only some. This
 	// waits until such a count has given up at one of the group's partitions.
-	lead.tx.Select(0)
-	lead.tx.CountKeys()
+	lead.engine.Keyspace.AwaitCount()
 	g.publishers = g.publishers[:0]
 	for _, m := range g.members {
 		g.publishers, err = append(g.publishers, m.w.messages.publisher), cmp.Or(err, m.err)

@@ -104,6 +104,12 @@ func (t *Txn) CountKeys() (n int, ok bool) {
 	return n, true
 }
 
+// AwaitCount waits until a running call of CountKeys has returned.
+func (ks *Keyspace) AwaitCount() {
+	ks.rounds.mu.Lock()
+	defer ks.rounds.mu.Unlock()
+}
+
 // SettledKeys is CountKeys for a caller that holds all worker locks, so that only slow commands are running. It counts
 // as if they had not begun.
 func (t *Txn) SettledKeys() (n int, ok bool) {
