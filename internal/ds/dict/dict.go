@@ -216,7 +216,7 @@ func findChained(h *offheap.Heap, b unsafe.Pointer, tag uint8, key []byte, p *Po
 	return false
 }
 
-// Insert adds record r, whose key has the given hash and is not in the table.
+// Insert adds record r, whose key has the given hash and is not in the table. For KindTimed, call NoteDue next.
 func (d *Dict) Insert(h *offheap.Heap, hash uint64, r offheap.Ref) {
 	if d.dir.root == 0 {
 		d.dir.create(h)
@@ -240,7 +240,6 @@ func (d *Dict) Insert(h *offheap.Heap, hash uint64, r offheap.Ref) {
 	}
 	if rec.Kind() == KindTimed {
 		d.timed++
-		e.noteExpiry(0)
 	}
 }
 

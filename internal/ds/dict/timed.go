@@ -12,15 +12,13 @@ import (
 // Timed is the number of records of KindTimed.
 func (d *Dict) Timed() int { return int(d.timed) }
 
-// SetTimed tells the table that the record at p has changed to or from KindTimed. A newly timed record counts as due
-// until Expired has scanned its segment.
-func (d *Dict) SetTimed(h *offheap.Heap, p *Pos, timed bool) {
-	if !timed {
+// SetTimed tells the table that a record has changed to or from KindTimed. For a newly timed one, call NoteDue next.
+func (d *Dict) SetTimed(timed bool) {
+	if timed {
+		d.timed++
+	} else {
 		d.timed--
-		return
 	}
-	d.timed++
-	d.NoteDue(h, p, 0)
 }
 
 // NoteDue tells the table that something in the record at p expires at ms.

@@ -37,10 +37,11 @@ func (m *timedModel) put(key string, due clock.UnixMilli) {
 		was := rec.Kind()
 		rec.SetWord(kind, uint64(due))
 		if was != kind {
-			m.d.SetTimed(m.h, &p, kind == KindTimed)
-		} else if due > 0 {
-			m.d.NoteDue(m.h, &p, due)
+			m.d.SetTimed(kind == KindTimed)
 		}
+	}
+	if due > 0 && m.d.Find(m.h, hash, []byte(key), &p) {
+		m.d.NoteDue(m.h, &p, due)
 	}
 	m.want[key] = due
 }

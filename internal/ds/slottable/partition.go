@@ -84,10 +84,10 @@ func (t *Table) SetExpiry(d *dict.Dict, h *offheap.Heap, p *dict.Pos, had bool, 
 	t.sum.add(d, 1)
 }
 
-// SetTimed tells subtable d that the record at p has changed to or from dict.KindTimed.
-func (t *Table) SetTimed(d *dict.Dict, h *offheap.Heap, p *dict.Pos, timed bool) {
+// SetTimed tells subtable d that a record has changed to or from dict.KindTimed.
+func (t *Table) SetTimed(d *dict.Dict, timed bool) {
 	t.sum.add(d, -1)
-	d.SetTimed(h, p, timed)
+	d.SetTimed(timed)
 	t.sum.add(d, 1)
 }
 

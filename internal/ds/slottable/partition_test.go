@@ -101,6 +101,11 @@ func (m *model) change(src *rng.Source) {
 
 	r, _ := dict.NewRecord(m.heap, offheap.Records, shape, name)
 	m.entries[key] = next
+	defer func() {
+		if next.timed && d.Find(m.heap, hash, name, &pos) {
+			d.NoteDue(m.heap, &pos, timedDue)
+		}
+	}()
 	if !exists {
 		m.table.Insert(d, m.heap, hash, r)
 		return
@@ -109,7 +114,7 @@ func (m *model) change(src *rng.Source) {
 	pos.SetRef(r)
 	m.table.SetExpiry(d, m.heap, &pos, old.expiry != noExpiry, next.expiry)
 	if old.timed != next.timed {
-		m.table.SetTimed(d, m.heap, &pos, next.timed)
+		m.table.SetTimed(d, next.timed)
 	}
 }
 

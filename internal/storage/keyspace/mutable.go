@@ -63,17 +63,17 @@ func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	}
 	m.Rec.SetWord(kind, word)
 	if timed := kind == dict.KindTimed; timed != (was == dict.KindTimed) {
-		m.l.tb.d.SetTimed(m.l.d, m.Heap, &m.l.pos, timed)
-		m.l.noteGain(m.t, dict.Shape{Kind: kind, Expiry: NoExpiry})
+		m.l.tb.d.SetTimed(m.l.d, timed)
+		m.l.noteGain(m.t, NoExpiry)
+		if timed {
+			m.NoteDue(m.Class().Due(m.Object))
+		}
 	}
 }
 
 // NoteDue notes that a part of a value of dict.KindTimed expires at ms (Unix
 // milliseconds).
-func (m *Mutable) NoteDue(ms clock.UnixMilli) {
-	m.l.d.NoteDue(m.Heap, &m.l.pos, ms)
-	m.l.noteDue(max(ms, 0))
-}
+func (m *Mutable) NoteDue(ms clock.UnixMilli) { m.l.notePartsDue(ms) }
 
 // Text returns the string of m for the caller to change in place. It may convert the record to an
 // editable kind, which does not count as a change. Earlier views of the string become invalid.

@@ -43,11 +43,15 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	return l.reshape(t, k.B, s)
 }
 
-// filled adds the new value of k to its table's type counts, tag index and maintenance list. Call it after put for all
-// types but strings.
+// filled adds the new value of k to its table's type counts, expiries, tag index and maintenance list. Call it after
+// put for all types but strings.
 func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	l.tb.counts.add(kind, 1)
 	l.part.census.note(l.tb)
+	if kind == dict.KindTimed {
+		l.seek(k) // inserting a record does not find its position
+		l.notePartsDue(value.ClassOf(kind).Due(l.object()))
+	}
 	class := value.ClassOf(kind)
 	if class.Tags != nil {
 		o, _ := t.LookupRaw(k)
@@ -105,18 +109,21 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	if policy.Adaptive() {
 		l.admit(t, r, k.Hash)
 	}
-	l.noteGain(t, s)
+	l.noteGain(t, s.Expiry)
 	return v
 }
 
-// noteGain tells the census, the agenda and Keyspace.populated that the table at l has a new record of shape s.
-func (l *location) noteGain(t *Txn, s dict.Shape) {
+// noteGain tells the census, the agenda and Keyspace.populated that the table at l has a new or reshaped record.
+func (l *location) noteGain(t *Txn, expiry clock.UnixMilli) {
 	l.part.census.note(l.tb)
 	t.ks.notePopulated(l.part, l.tb, t.db)
-	if s.Kind == dict.KindTimed {
-		s.Expiry = 0 // only the Sweeper asks when the parts expire
-	}
-	l.noteDue(s.Expiry)
+	l.noteDue(expiry)
+}
+
+// notePartsDue notes that a part of the value at l, which is of dict.KindTimed, expires at ms.
+func (l *location) notePartsDue(ms clock.UnixMilli) {
+	l.d.NoteDue(l.part.heap, &l.pos, ms)
+	l.noteDue(max(ms, 0))
 }
 
 // reshape rewrites the record at l with shape s, in place if the block size stays the same. It returns the value bytes,
@@ -144,18 +151,14 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	t.access.Touch(rec, eviction.Write)
 	if had || s.Expiry >= 0 {
 		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
-		l.noteGain(t, s)
+		l.noteGain(t, s.Expiry)
 	}
 	if had != rec.HasExpiry() && t.ks.Policy() == eviction.VolatileAdaptive {
 		l.expiryToggled(t)
 	}
-	switch is := s.Kind == dict.KindTimed; {
-	case is != timed:
-		l.tb.d.SetTimed(l.d, h, &l.pos, is)
-		l.noteGain(t, s)
-	case is: // the new value may have other parts that expire
-		l.d.NoteDue(h, &l.pos, 0)
-		l.noteDue(0)
+	if is := s.Kind == dict.KindTimed; is != timed {
+		l.tb.d.SetTimed(l.d, is)
+		l.noteGain(t, NoExpiry)
 	}
 	return v
 }
