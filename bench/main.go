@@ -106,7 +106,7 @@ func parseFlags() flags {
 	flag.StringVar(&o.from, "from", "",
 		"instead of measuring, draw the chart from these JSON `files`, comma-separated; a cell's last figures count")
 	flag.StringVar(&o.profile, "profile", "",
-		"instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
+		"instead of measuring, write Sigrun's CPU profile under loads that no cell measures to this `file`")
 	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed or a cell is not run")
 	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
 	flag.StringVar(&o.Peer, "peer", "", "valkey-server to compare with (default: conda-forge's, from test/peers)")
@@ -164,7 +164,7 @@ func run(o flags) error {
 	defer r.Close()
 	go cleanUpOn(os.Interrupt, r)
 	if o.profile != "" {
-		return r.Try(func() { recordProfile(r, chosen, o.profile) })
+		return r.Try(func() { recordProfile(r, o.profile) })
 	}
 	rep := newReport(r, os.Stdout)
 	rep.head()

@@ -21,7 +21,7 @@ import (
 const profiledEnv = "SIGRUN_BENCH_PROFILE"
 
 // recordProfile writes a profile of ours under loads that no cell measures.
-func recordProfile(r *rig.Rig, _ []*cells.Cell, file string) {
+func recordProfile(r *rig.Rig, file string) {
 	self := rig.NewKind(rig.ContenderNames[rig.Ours], rig.Checked(os.Executable()))
 	self.Env = []string{profiledEnv + "=" + rig.Checked(filepath.Abs(file))} // the server works in another folder
 	s := r.Start(rig.Pinned(self, r.Cores.Server))

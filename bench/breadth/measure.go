@@ -52,21 +52,6 @@ func (w Workload) Measure(r *rig.Rig, kinds []harness.Kind, rounds int) []float6
 	return micros
 }
 
-// Exercise empties s, and then puts w on it for about span, for a CPU profile. It ignores the settings of w, which
-// would outlast it.
-func (w Workload) Exercise(s *harness.Node, span time.Duration) {
-	const commands = 64 * Depth
-	s.Run("FLUSHALL")
-	if !accepts(s, nil, slices.Concat(w.fill.requests(w.fill.count, nil), w.setUp)) {
-		return
-	}
-	measured := w.measuredLoad()
-	work := Pipelines(measured.requests(min(commands, measured.mostRequests()), rng.New(traffic.Seed)), Depth)
-	for i, end := 0, time.Now().Add(span); time.Now().Before(end); i = (i + 1) % len(work) {
-		Exchange(s, work[i:i+1])
-	}
-}
-
 // accepts sends the settings and the commands, and reports whether all the commands have succeeded.
 func accepts(s *harness.Node, settings, commands [][]string) bool {
 	s.Client().Pipeline(settings...)

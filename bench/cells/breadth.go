@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"sigrun/bench/breadth"
 	"sigrun/bench/commands"
@@ -43,15 +42,6 @@ func readWorkloads(r *rig.Rig) (workloads []breadth.Workload, leftOut int) {
 	workloads, leftOut, err := breadth.Read(os.DirFS(r.Suites), rig.Checked(regexp.Compile(r.Only)))
 	harness.Must(err)
 	return workloads, leftOut
-}
-
-// profileBreadth runs each workload briefly, so that the profile covers many commands.
-func profileBreadth(r *rig.Rig, s *server) {
-	const each = 400 * time.Millisecond
-	workloads, _ := readWorkloads(r)
-	for _, w := range workloads {
-		w.Exercise(s, each)
-	}
 }
 
 // shippedPeer returns the server at a path below .cache, with no allocator but its own.
