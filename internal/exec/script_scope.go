@@ -61,6 +61,8 @@ func (w *worker) isClosed(c *command.Ctx, spec *command.Spec, argv [][]byte) boo
 		return false
 	}
 	w.interpreter = 1 << idle
+	// Admission has seen only the declared keys. The slot of another one may be on its way to a different node.
+	w.admission.Recheck = w.admission.Recheck || len(w.scope.keys) > 0
 	return true
 }
 
