@@ -137,6 +137,7 @@ func runProgram(t *testing.T, names []string) []row {
 var cellsWithoutPeer = []string{
 	"heap-10m", "insight-p16", "quorum-clean-read", "quorum-kill", "quorum-stop", "quorum-handover", "quorum-idle",
 	"hits", "hits-2x", "hits-zipf", "hits-zipf-2x", "hits-churn", "breadth-mean", "breadth-worst",
+	"commands-mean", "commands-worst",
 	"tier-lost", "tier-peak-fill", "tier-peak-save", "tier-peak-load", "tier-peak-primary", "tier-peak-replica",
 	"tier-written-fill", "tier-written-replace", "tier-written-read", "tier-binary",
 }

@@ -97,12 +97,13 @@ func parseFlags() flags {
 		"`file` with the records for the groups records and compression (default: the output of apt-cache dumpavail)")
 	flag.StringVar(&o.Suites, "suites", "",
 		"`folder` with the workloads for the group breadth: test-suites of redis-benchmarks-specification")
-	flag.StringVar(&o.Only, "only", "", "measure only those of its workloads whose names match this `regexp`")
+	flag.StringVar(&o.Only, "only", "",
+		"in the groups breadth and commands, measure only the workloads whose names match this `regexp`")
 	flag.StringVar(&o.tsvFile, "tsv", "", "also write the figures of each of those workloads to this `file`")
 	flag.StringVar(&o.textFile, "report", "", "also write the environment and the table to this `file`")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "",
-		"also draw the real workloads into this SVG `file`, or the group cores or breadth if it is measured alone")
+		"also draw the real workloads into this SVG `file`, or the group cores, breadth or commands if measured alone")
 	flag.StringVar(&o.from, "from", "",
 		"instead of measuring, draw the chart from these JSON `files`, comma-separated; a cell's last figures count")
 	flag.StringVar(&o.profile, "profile", "",
