@@ -198,7 +198,9 @@ func (p *applyPool) planLongest(commands []batch.Command, routes []route) (n int
 
 // add gives the next command to the set whose root is home, unless that set has enough to do.
 func (pl *plan) add(home int16, cost time.Duration) bool {
-	if home != noKey {
+	if home == noKey {
+		pl.heaviest = pl.total + cost // all commands before the first key go to one apply worker
+	} else {
 		load := pl.sets[home].load + cost
 		if load >= 2*preempt.Limit {
 			return false

@@ -101,6 +101,14 @@ func TestMessagesOfAGroupKeepTheirOrder(t *testing.T) {
 	subscriber.do("", r.keys.Replace(":$a"), "news", r.keys.Replace(":$c"))
 }
 
+func TestBacklogOfNothingButMessages(t *testing.T) {
+	const messages = 3000
+	r := newSlowReplica(t)
+	subscriber := r.ask("subscribe news", ":1")
+	testkit.NoError(t, <-r.start(strings.Repeat("publish news early;", messages)+"publish news last"))
+	subscriber.do("", append(slices.Repeat([]string{"early"}, messages), "last")...)
+}
+
 func TestIndexesLearnOfAGroupInOrder(t *testing.T) {
 	r := newSlowReplica(t)
 	index, ended := r.index("key"), make(chan struct{})
