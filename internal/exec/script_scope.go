@@ -18,6 +18,8 @@ type ScriptScope struct {
 	Links bool
 	// Name and Why describe a script that is open; see stats.StopCount.
 	Name, Why string
+	// Script is what package script has planned for a request that runs one closed script; see ScriptScopeOf.
+	Script any
 
 	keys []keyspace.Key
 	text []byte
@@ -35,8 +37,11 @@ func (sc *ScriptScope) reset() {
 	if cap(sc.text) > maxKept || cap(sc.keys) > maxKept {
 		*sc = ScriptScope{}
 	}
-	sc.Links, sc.keys, sc.text = false, sc.keys[:0], sc.text[:0]
+	sc.Links, sc.Script, sc.keys, sc.text = false, nil, sc.keys[:0], sc.text[:0]
 }
+
+// ScriptScopeOf returns the scope of the request c. It stays with the request, also if its loop goes on without it.
+func ScriptScopeOf(c *command.Ctx) *ScriptScope { return &workerOf(c).scope }
 
 // InterpretersPerLoop is 2 so that an event loop can still run scripts on other keys while a slow script occupies one
 // interpreter. Without a limit, clients could start any number of endless scripts.
@@ -49,7 +54,7 @@ func InterpreterOf(c *command.Ctx) int {
 }
 
 // isClosed adds what the script of a command line needs to w.scope, and picks an interpreter for it. It returns false
-// if the script has to stop the world. c is the request. The worker must keep its worker lock until c's handler runs.
+// if the script has to stop the world. c is the request.
 func (w *worker) isClosed(c *command.Ctx, spec *command.Spec, argv [][]byte) bool {
 	if w.engine.Scripts == nil || !w.engine.Scripts.RunsClosed(c, spec, argv, &w.scope) {
 		return false

@@ -15,7 +15,7 @@ func (e *Engine) runEval(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s, isPlanned := e.planned(c)
+	s, isPlanned := planned(c)
 	if !isPlanned {
 		if s, err = e.find(c, c.Arg(1), true); err != nil {
 			return err
@@ -34,7 +34,7 @@ func (e *Engine) runEvalSHA(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s, isPlanned := e.planned(c)
+	s, isPlanned := planned(c)
 	if !isPlanned {
 		s = e.cache.lookup(c.Arg(1))
 	}

@@ -27,7 +27,7 @@ func (e *Engine) RunsClosed(c *command.Ctx, spec *command.Spec, argv [][]byte, s
 		scope.Name, scope.Why = spec.Name, "its number of keys is wrong"
 		return false
 	}
-	name, plan := e.planOf(c, spec, argv)
+	name, plan := e.planOf(c, spec, argv, scope)
 	switch {
 	case exec.SessionOf(c).Is(session.DebugSandboxed | session.DebugSync):
 		plan = planOfDebugged
@@ -42,30 +42,33 @@ func (e *Engine) RunsClosed(c *command.Ctx, spec *command.Spec, argv [][]byte, s
 	}
 	run.Forget()
 	if scope.Why != "" || spec != c.Spec {
-		run.script = nil // planned will not take it
+		scope.Script = nil // planned will not take it
 	}
 	return scope.Why == ""
 }
 
-// plannedRun is what RunsClosed has last found out on one loop.
+// plannedRun has the buffers of RunsClosed for one loop.
 type plannedRun struct {
 	closed.Run
-	script *script  // nil if EVALSHA has found none
-	_      [64]byte // no two loops share a cache line
+	_ [64]byte // no two loops share a cache line
 }
 
-// planned returns the script for which c has locked its partitions. ok is false if c may look for any script.
-func (e *Engine) planned(c *command.Ctx) (s *script, ok bool) {
+// planned returns the script for which c has locked its partitions, or nil if EVALSHA has found none. ok is false if c
+// may look for any script.
+func planned(c *command.Ctx) (s *script, ok bool) {
 	if c.Nested() || c.Tx.Locks.All() {
 		return nil, false
 	}
-	run := &e.runs[exec.LoopOf(c)]
-	s, run.script = run.script, nil
+	scope := exec.ScriptScopeOf(c)
+	s, _ = scope.Script.(*script)
+	scope.Script = nil
 	return s, true
 }
 
 // planOf returns the plan of the script that a command line of the request c runs, and its name for the statistics.
-func (e *Engine) planOf(c *command.Ctx, spec *command.Spec, argv [][]byte) (name string, plan *closed.Plan) {
+func (e *Engine) planOf(
+	c *command.Ctx, spec *command.Spec, argv [][]byte, scope *exec.ScriptScope,
+) (name string, plan *closed.Plan) {
 	name, plan, state := spec.Name, planOfMissing, &e.common.eval
 	if spec.Name == "fcall" || spec.Name == "fcall_ro" {
 		state = &e.common.functions
@@ -78,7 +81,7 @@ func (e *Engine) planOf(c *command.Ctx, spec *command.Spec, argv [][]byte) (name
 		}
 	} else {
 		s := e.scriptOf(c, spec, argv[1])
-		e.runs[exec.LoopOf(c)].script = s
+		scope.Script = s
 		switch {
 		case s != nil:
 			name, plan = s.name, s.plan

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
 
@@ -222,6 +223,33 @@ func TestKeysThatNoRequestNames(t *testing.T) {
 		t.Errorf("EVAL = %v, want 9.5", r)
 	}
 	n.expectInfo("tier_sync_reads", 5)
+}
+
+// A script whose values keep turning cold ends up waiting with its partitions, while its loop runs other scripts.
+func TestScriptThatWaitsForValuesIsNotMistakenForAnother(t *testing.T) {
+	t.Parallel()
+	const keys = 4 // one more than a request fetches without its partitions
+	n := start(t, "io-threads 1")
+	n.fill(0, keys)
+	waiting, releaseEarlier := n.dial(), func() {}
+	for i := range keys {
+		n.do("DEBUG TIER COLD " + key(i))
+		held, release := n.hang(vfs.OpRead)
+		if i == 0 {
+			waiting.Send("EVAL", "return 'first'", "4", key(0), key(1), key(2), key(3))
+		}
+		releaseEarlier()
+		testkit.Eventually(t, "the next read", func() bool { return held.Load() > 0 })
+		releaseEarlier = release
+	}
+	if r := n.MustDo("EVAL", "return 'second'", "0"); r.Text != "second" {
+		t.Errorf("the second script returns %v", r)
+	}
+	releaseEarlier()
+	if r, err := waiting.Receive(); r.Text != "first" {
+		t.Errorf("the first script returns %v, error %v", r, err)
+	}
+	n.expectInfo("tier_sync_reads", 1)
 }
 
 // Consumers must be able to drain their queues, or a full server would stay full.
