@@ -137,17 +137,21 @@ func (c *Catalog) Create(t *keyspace.Txn, def *schema.Schema) {
 func (c *Catalog) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, backfill bool) {
 	t.FlushJournal()
 	oldFields := len(ix.Schema().Fields)
+	c.setSchema(ix, def)
+	ix.Usage.use(t.Now())
+	c.publish(t.Global())
+	if backfill {
+		ix.backfill.start(t, oldFields)
+	}
+}
+
+func (c *Catalog) setSchema(ix *Index, def *schema.Schema) {
 	c.replaceAliases(ix, ix.Schema().Aliases, def.Aliases)
 	c.service.Account(DefinitionBytes(def) - DefinitionBytes(ix.Schema()))
 	ix.Lock()
 	ix.SetSchema(def)
 	ix.Unlock()
-	ix.Usage.use(t.Now())
 	c.list(ix)
-	c.publish(t.Global())
-	if backfill {
-		ix.backfill.start(t, oldFields)
-	}
 }
 
 // Drop removes an index. Its memory is freed in the background.
@@ -165,8 +169,15 @@ func (c *Catalog) dropIf(g keyspace.Global, goes func(*Index) bool) {
 	c.publish(g)
 }
 
-// add adds an index whose name is not in use.
+// add adds an index whose name is not in use. If it comes from a merged file, it may take aliases from other indexes.
 func (c *Catalog) add(ix *Index) {
+	for _, alias := range ix.Schema().Aliases {
+		if other := c.Aliased(ix.db, []byte(alias)); other != nil {
+			def := other.Schema().Clone()
+			def.Aliases = slices.DeleteFunc(def.Aliases, func(a string) bool { return a == alias })
+			c.setSchema(other, def)
+		}
+	}
 	c.register(ix)
 	if ix.Schema().Has(schema.Temporary) {
 		c.temporary = append(c.temporary, ix)
@@ -239,9 +250,7 @@ func (c *Catalog) replaceAliases(ix *Index, before, after []string) {
 		before, after = before[:len(before)-1], after[:len(after)-1]
 	}
 	for _, alias := range before {
-		if n := (name{ix.db, alias, true}); c.names[n] == ix { // a merged file may have given it to another index
-			delete(c.names, n)
-		}
+		delete(c.names, name{ix.db, alias, true})
 	}
 	for _, alias := range after {
 		c.names[name{ix.db, alias, true}] = ix

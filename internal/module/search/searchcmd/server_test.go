@@ -290,3 +290,11 @@ func TestSearchContentSurvivesRestart(t *testing.T) {
 		t.Error("the content outlives its index")
 	}
 }
+
+func TestMergedFileTakesAnAliasFromItsIndex(t *testing.T) {
+	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
+	c.run(`FT.CREATE saved SCHEMA t TEXT; FT.ALIASADD alias saved; SAVE; FT.DROPINDEX saved;
+		FT.CREATE live SCHEMA t TEXT; FT.ALIASADD alias live; FT.ALIASADD other live; DEBUG RELOAD NOSAVE NOFLUSH`)
+	c.expect("FT.ALIASLIST saved", `*["alias"]`)
+	c.expect("FT.ALIASLIST live", `*["other"]`)
+}
