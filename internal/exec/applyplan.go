@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/internal/batch"
 	"sigrun/internal/exec/internal/preempt"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -70,6 +71,7 @@ type route struct {
 	spec      uint16
 	kind      batch.Kind
 	mayBeSlow bool
+	mayGrow   bool // it may add far more data than its arguments hold, as SETRANGE or COPY can
 }
 
 const (
@@ -84,6 +86,7 @@ func (p *applyPool) routeOf(cmd *batch.Command) route {
 		return r
 	}
 	r.spec, r.mayBeSlow = uint16(cmd.Spec.ID()), mayBeSlow(cmd)
+	r.mayGrow = r.mayBeSlow && cmd.Spec.Is(command.DenyOOM)
 	isMessage := cmd.Spec.Is(command.PubSub)
 	switch i := onlyKey(cmd.Spec, cmd.Argv); {
 	case i != 0:
@@ -166,11 +169,14 @@ func (p *applyPool) planLongest(commands []batch.Command, routes []route) (n int
 	pl.reset(ks.Partitions(), p.cpus)
 	pl.wholeUnits, pl.extraCost = ks.HasIndexer(), time.Duration(p.indexedShare*float64(indexTurnCost))
 	home, inUnit, isSlow := int16(noKey), false, false
+	limited := p.lead.w.engine.State.Any(state.MemoryLimit)
 	for i, r := range routes {
 		cost, fits := p.costs.of(r), true
 		switch {
 		case !inUnit && pl.total >= time.Duration(p.cpus)*preempt.Limit, r.partition == beyondKeys:
 			fits = false
+		case limited && r.mayGrow && cost < preempt.Limit:
+			fits = false // nobody can make room during a group, and only of slow writes does it have few
 		case inUnit && pl.wholeUnits:
 		case r.partition >= 0:
 			home = pl.root(r.partition)

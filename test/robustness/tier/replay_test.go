@@ -33,6 +33,13 @@ func TestReplayNeedsNoMoreMemoryThanTheRun(t *testing.T) {
 			return []string{"EVAL", source, "2", key(i), "count"}
 		},
 		"new values": func(i int) []string { return []string{"SETRANGE", key(i), "250000", "x"} },
+		// The replica expects these commands to be as quick as the first ones, and many would fit into one group.
+		"growing values": func(i int) []string {
+			if i < keys/3 {
+				return []string{"SETRANGE", key(i), "10000", "x"}
+			}
+			return []string{"SETRANGE", key(i), "500000", "x"}
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := []string{
