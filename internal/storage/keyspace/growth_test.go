@@ -96,6 +96,7 @@ func TestCountsAndExpiryFollowTheTables(t *testing.T) {
 				model.change(f, random)
 			}
 			f.Unlock()
+			f.awaitFrees() // a partition that the trash holds for long is skipped
 			f.advance(time.Duration(random.Uint64n(10)) * time.Millisecond)
 			f.sweep()
 			counts.Update(f.Txn)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"runtime"
 	"strconv"
 	"testing"
 	"time"
@@ -52,11 +51,7 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 		}
 		f.Global().Flush(-1, false)
 		f.Unlock()
-		g.Unlock()
-		for ks.PendingFrees() > 0 {
-			runtime.Gosched()
-		}
-		g.Lock()
+		f.awaitFrees()
 		f.LockAll()
 		if n := ks.Used(); n != 0 {
 			t.Errorf("Used after a flush = %d, want 0", n)
@@ -67,6 +62,13 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 		}
 	})
 	return f
+}
+
+// awaitFrees returns once the trash is empty, and so holds no partition.
+func (f *fixture) awaitFrees() {
+	f.workerLock.Unlock()
+	f.ks.AwaitFrees()
+	f.workerLock.Lock()
 }
 
 func (f *fixture) get(k Key) (string, bool) {
