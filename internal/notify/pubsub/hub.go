@@ -83,7 +83,7 @@ type Listener struct {
 // New returns an empty hub for the given number of event loops. wake is called when a loop that may be asleep should
 // check its box. It runs on any goroutine with locks held, so it must not block.
 func New(loops int, wake func(loop int)) *Hub {
-	h := &Hub{boxes: make([]Box, loops), patterns: patterns{byPrefix: map[string]*samePrefix{}}}
+	h := &Hub{boxes: make([]Box, loops)}
 	for k := range h.topics {
 		h.topics[k] = map[string]*topic{}
 	}

@@ -10,10 +10,11 @@ import (
 	"sigrun/internal/base/glob"
 )
 
-// all returns the patterns, oldest first.
-func (ps *patterns) all() (all []pattern) {
-	for _, same := range ps.byPrefix {
-		all = append(all, same.list...)
+// allPatterns returns the patterns, oldest first.
+func (h *Hub) allPatterns() (all []pattern) {
+	for _, t := range h.topics[Pattern] {
+		list := h.patterns.byPrefix.Of(string(glob.Prefix(t.name)))
+		all = append(all, list[slices.IndexFunc(list, func(p pattern) bool { return p.topic == t })])
 	}
 	slices.SortFunc(all, func(a, b pattern) int { return int(a.number) - int(b.number) })
 	return all
@@ -22,7 +23,7 @@ func (ps *patterns) all() (all []pattern) {
 // TestPatterns compares the index with trying each pattern in turn.
 func TestPatterns(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		ps := patterns{byPrefix: map[string]*samePrefix{}}
+		var ps patterns
 		var all []*topic
 		rt.Repeat(map[string]func(*rapid.T){
 			"add": func(rt *rapid.T) {

@@ -186,8 +186,8 @@ func publishToModel(r *rig, model map[*Client]*modelOf, k topicKey) (n int) {
 	}
 	tell(k, message(words[k.kind], k.name, "m"))
 	if k.kind == Channel {
-		for _, t := range r.hub.patterns.all() {
-			if t.count > 0 && glob.Match(t.name, []byte(k.name)) {
+		for _, t := range r.hub.allPatterns() {
+			if glob.Match(t.name, []byte(k.name)) {
 				tell(topicKey{Pattern, string(t.name)}, message("pmessage", string(t.name), k.name, "m"))
 			}
 		}

@@ -15,21 +15,16 @@ import (
 // once for each length that prefixes have, not for each prefix.
 type prefixes struct {
 	mu      sync.RWMutex
-	byName  map[string]*prefix
+	byName  prefixlen.Lists[*entry]
 	entries map[*Client]*entry
-	lengths prefixlen.Set // of the names in byName
 	count   atomic.Int64
 }
 
 // entry stands for a client in the lists of all its prefixes. It is nil once the client has left.
-type entry = atomic.Pointer[Client]
+type entry struct{ atomic.Pointer[Client] }
 
-// prefix is the clients that track one prefix. Readers keep its list after unlocking, so a removal needs a copy. To
-// share that cost, the entries of clients that have left stay until they are half of the list.
-type prefix struct {
-	entries []*entry // in order of arrival
-	left    int      // how many of them are nil
-}
+// Gone implements prefixlen.Member.
+func (e *entry) Gone() bool { return e.Load() == nil }
 
 // Prefixes is the number of different prefixes.
 func (t *Table) Prefixes() int64 { return t.prefixes.count.Load() }
@@ -53,7 +48,7 @@ func (ps *prefixes) replace(a, b *Client) {
 		e.Store(b)
 		ps.join(e, b, added)
 	}
-	ps.count.Store(int64(len(ps.byName)))
+	ps.count.Store(int64(ps.byName.Len()))
 }
 
 // addedTo compares two sorted lists. It returns the names that only after has, and whether after has all the others.
@@ -75,13 +70,7 @@ func (ps *prefixes) join(e *entry, c *Client, names []string) {
 	}
 	ps.entries[c] = e
 	for _, name := range names {
-		p := ps.byName[name]
-		if p == nil {
-			p = &prefix{}
-			ps.byName[name] = p
-			ps.lengths.Add(name)
-		}
-		p.entries = append(p.entries, e)
+		ps.byName.Add(name, e)
 	}
 }
 
@@ -89,16 +78,7 @@ func (ps *prefixes) join(e *entry, c *Client, names []string) {
 func (ps *prefixes) leave(e *entry, names []string) {
 	for _, name := range names {
 		e.Store(nil)
-		p := ps.byName[name]
-		p.left++
-		switch {
-		case p.left == len(p.entries):
-			delete(ps.byName, name)
-			ps.lengths.Remove(name)
-		case 2*p.left >= len(p.entries):
-			hasLeft := func(e *entry) bool { return e.Load() == nil }
-			p.entries, p.left = slices.DeleteFunc(slices.Clone(p.entries), hasLeft), 0
-		}
+		ps.byName.NoteGone(name)
 	}
 }
 
@@ -113,10 +93,7 @@ func prefixesOf(c *Client) []string {
 func (ps *prefixes) clientsOf(name string) []*entry {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
-	if p := ps.byName[name]; p != nil {
-		return p.entries
-	}
-	return nil
+	return ps.byName.Of(name)
 }
 
 // Changes collects the keys that one goroutine changed during its turn and that clients
@@ -139,20 +116,14 @@ func (ch *Changes) Note(t *Table, db int, key []byte, by uint64) {
 	ps := &t.prefixes
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
-	for _, n := range ps.lengths.Lengths() {
-		if n > len(key) {
-			return
-		}
-		if ps.byName[string(key[:n])] == nil {
-			continue
-		}
+	for prefix := range ps.byName.Covering(key) {
 		if ch.by == nil {
 			ch.by = map[string]map[dbKey]uint64{}
 		}
-		keys := ch.by[string(key[:n])]
+		keys := ch.by[string(prefix)]
 		if keys == nil {
 			keys = map[dbKey]uint64{}
-			ch.by[string(key[:n])] = keys
+			ch.by[string(prefix)] = keys
 		}
 		keys[dbKey{string(key), db}] = by
 	}

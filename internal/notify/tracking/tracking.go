@@ -65,7 +65,6 @@ type stripe struct {
 func New(newHeap func() *offheap.Heap, account func(bytes int64)) *Table {
 	t := &Table{account: account}
 	t.Clients.byID = map[uint64]*Client{}
-	t.prefixes.byName = map[string]*prefix{}
 	for i := range t.parts {
 		t.parts[i].heap = newHeap()
 		t.parts[i].dict = dict.New(stripeBits)
