@@ -76,7 +76,7 @@ type Persistence interface {
 
 // Scripts tells the engine what a script will do, before the script runs.
 type Scripts interface {
-	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
+	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write with or without DenyOOM, or 0.
 	ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag
 	// RunsClosed reports whether the keys of a command line's script are known beforehand, and fills in scope. The line
 	// is that of the request c, or is queued in its transaction.

@@ -118,8 +118,9 @@ func announced(h command.Handler) command.Handler {
 	}
 }
 
-// ScriptAccess returns the access declared by the script or function that argv would run: ReadOnly or Write. It returns
-// 0 if the script has no flags or does not exist. The caller holds a worker lock.
+// ScriptAccess returns the access declared by the script or function that argv would run: ReadOnly, or Write, with
+// DenyOOM unless it allows that. It returns 0 if the script has no flags or does not exist. The caller holds a worker
+// lock.
 func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if len(argv) < 2 {
 		return 0
@@ -140,8 +141,13 @@ func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 			f = fn.flags
 		}
 	}
-	if f.noWrites {
+	switch {
+	case !f.known:
+		return 0
+	case f.noWrites:
 		return command.ReadOnly
+	case f.allowOOM:
+		return command.Write
 	}
-	return f.declared() & command.Write
+	return command.Write | command.DenyOOM
 }

@@ -79,7 +79,7 @@ func routedNames(spec *command.Spec, argv [][]byte) [][]byte {
 func (q request) writes() bool {
 	knowsScripts := !q.queues()
 	for spec, argv := range q.commands {
-		if spec.Is(command.Write) || knowsScripts && q.ScriptAccess(spec, argv) == command.Write {
+		if spec.Is(command.Write) || knowsScripts && q.ScriptAccess(spec, argv)&command.Write != 0 {
 			return true
 		}
 	}

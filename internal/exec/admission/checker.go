@@ -50,7 +50,7 @@ type Worker interface {
 	Strained() bool
 	// DiskError returns the reply to a write while the server is in state.DiskError.
 	DiskError() error
-	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
+	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write with or without DenyOOM, or 0.
 	ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag
 }
 
@@ -144,20 +144,15 @@ func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv []
 			return err
 		}
 	}
-	return c.admitQueuedScripts(Request{Session: s, Spec: spec})
+	return c.admitQueuedScripts(Request{Session: s, Spec: spec, checker: c})
 }
 
 // admitQueuedScripts refuses a whole EXEC if one of its scripts declares writes while a service refuses writes.
 func (c *Checker) admitQueuedScripts(r Request) error {
-	if c.services.installed == 0 || r.Queue() == nil {
+	if c.services.installed == 0 || r.Queue() == nil || !r.scriptDeclares(command.Write) {
 		return nil
 	}
-	for _, q := range r.Queue().Commands {
-		if c.worker.ScriptAccess(q.Spec, q.Argv) == command.Write {
-			return c.AdmitScript(r.Session, command.Write|command.Stale)
-		}
-	}
-	return nil
+	return c.AdmitScript(r.Session, command.Write|command.Stale)
 }
 
 // AdmitScript runs the replication checks for a script that is about to start. The script counts as a command with the

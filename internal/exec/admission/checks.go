@@ -104,7 +104,9 @@ func checkMemory(c *Checker, r *Request) error {
 	return nil
 }
 
-func (c *Checker) needsRoom(r *Request) bool { return r.Any(command.DenyOOM) || c.NeedsRoom(r.Spec) }
+func (c *Checker) needsRoom(r *Request) bool {
+	return r.Any(command.DenyOOM) || c.NeedsRoom(r.Spec) || r.scriptDeclares(command.DenyOOM)
+}
 
 // NeedsRoom reports whether a command is refused above maxmemory. A hash whose fields expire cannot be compressed, so
 // HEXPIRE and the like may add the whole size of their hash. They get the margin, and no more.

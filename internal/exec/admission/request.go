@@ -26,9 +26,18 @@ func (r *Request) Leased() bool { return r.checker.leased(r.Session) }
 // ServerBusy reports whether a script has run for longer than busy-reply-threshold.
 func (r *Request) ServerBusy() bool { return r.checker.state.Any(state.Busy) }
 
-// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
+// ScriptAccess returns what the script of a command line declares: ReadOnly, Write with or without DenyOOM, or 0.
 func (r *Request) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	return r.checker.worker.ScriptAccess(spec, argv)
+}
+
+// scriptDeclares reports whether r runs a script that declares flag. For EXEC it looks at the queued commands.
+func (r *Request) scriptDeclares(flag command.Flag) bool {
+	declares := func(q session.Queued) bool { return q.Spec.RunsScript() && r.ScriptAccess(q.Spec, q.Argv)&flag != 0 }
+	if q := r.Queue(); q != nil {
+		return q.Scripts && slices.ContainsFunc(q.Commands, declares)
+	}
+	return declares(session.Queued{Spec: r.Spec, Argv: r.Argv})
 }
 
 // Pause returns a wait that delays r until the server's state next changes; see state.State.Changed.
