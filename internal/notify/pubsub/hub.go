@@ -58,6 +58,10 @@ type Hub struct {
 	mu       sync.Mutex // taken before the lock of a box
 	topics   [kinds]map[string]*topic
 	patterns patterns
+
+	// forwarding keeps the messages of one command together on their way to other servers. It is not mu, because a link
+	// holds its own lock while it publishes what arrives.
+	forwarding sync.Mutex
 }
 
 // topic is guarded by Hub.mu.

@@ -62,9 +62,7 @@ func (p *Publisher) SendPostponed() {
 		}
 		p.hub.mu.Unlock()
 	}
-	for i := range p.postponed.list {
-		p.postponed.list[i].forwardIfAsked()
-	}
+	p.hub.forward(p.postponed.list...)
 	p.ForgetPostponed()
 }
 
@@ -80,9 +78,17 @@ func (p *Publisher) sendLocked(m *postponedMessage) {
 	}
 }
 
-func (m *postponedMessage) forwardIfAsked() {
-	if m.forward != nil {
-		m.forward.Publish(m.kind, m.channel, m.body)
+// forward hands on the messages that have a Forwarder, with no other message between them.
+func (h *Hub) forward(messages ...postponedMessage) {
+	if !slices.ContainsFunc(messages, func(m postponedMessage) bool { return m.forward != nil }) {
+		return
+	}
+	h.forwarding.Lock()
+	defer h.forwarding.Unlock()
+	for i := range messages {
+		if m := &messages[i]; m.forward != nil {
+			m.forward.Publish(m.kind, m.channel, m.body)
+		}
 	}
 }
 
@@ -102,7 +108,7 @@ func SendInOrder(publishers []*Publisher) {
 	if lists == nil {
 		return
 	}
-	var forwards []*postponedMessage
+	var forwards []postponedMessage
 	first.hub.mu.Lock()
 	for len(lists) > 0 {
 		next := 0
@@ -114,7 +120,7 @@ func SendInOrder(publishers []*Publisher) {
 		m := &lists[next][0]
 		first.sendLocked(m)
 		if m.forward != nil {
-			forwards = append(forwards, m)
+			forwards = append(forwards, *m)
 		}
 		lists[next] = lists[next][1:]
 		if len(lists[next]) == 0 {
@@ -122,9 +128,7 @@ func SendInOrder(publishers []*Publisher) {
 		}
 	}
 	first.hub.mu.Unlock()
-	for _, m := range forwards {
-		m.forwardIfAsked()
-	}
+	first.hub.forward(forwards...)
 	for _, p := range publishers {
 		p.ForgetPostponed()
 	}
@@ -151,6 +155,6 @@ func (p *Publisher) Forward(to Forwarder, k Kind, channel, message []byte) {
 	if p.postponed.on {
 		p.postponed.add(postponedMessage{kind: k, forward: to}, channel, message)
 	} else {
-		to.Publish(k, channel, message)
+		p.hub.forward(postponedMessage{kind: k, forward: to, channel: channel, body: message})
 	}
 }
