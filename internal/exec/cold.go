@@ -95,8 +95,11 @@ func (w *worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 func (w *worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
 	if s.Is(session.InMulti) && isExec(c.Spec) {
 		w.multi.visitValueKeys(c, s, visit)
-	} else {
-		visit(c.Keys)
+		return
+	}
+	visit(c.Keys)
+	if c.Spec.RunsScript() {
+		visit(w.computedKeys())
 	}
 }
 

@@ -69,7 +69,7 @@ func (x *multiExecutor) appendKeys(keys []keyspace.Key, t *session.Transaction) 
 func (x *multiExecutor) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
 	defer c.Tx.Select(s.DB)
 	defer x.keys.Trim()
-	keys := append(x.valueKeys[:0], c.Keys...)
+	keys, computed := append(x.valueKeys[:0], c.Keys...), x.w.computedKeys()
 	for _, q := range s.Multi.Queue.Commands {
 		if db, selects := selectedBy(q, c.Tx.Keyspace().Databases()); selects {
 			visit(keys)
@@ -77,6 +77,9 @@ func (x *multiExecutor) visitValueKeys(c *command.Ctx, s *session.Session, visit
 			c.Tx.Select(db)
 		} else if q.Spec.NeedsValues(q.Argv) {
 			keys = x.keys.Append(keys, q.Spec, q.Argv)
+		}
+		if q.Spec.RunsScript() { // nothing tells whose they are, but few transactions run scripts in two databases
+			keys, computed = append(keys, computed...), nil
 		}
 	}
 	visit(keys)

@@ -78,8 +78,8 @@ func (w *worker) lockScript(c *command.Ctx) event.Event {
 	if w.isClosed(c, c.Spec, c.Argv) {
 		keys := c.Keys
 		if len(scope.keys) > 0 {
-			scope.keys = append(scope.keys, keys...)
-			keys = scope.keys
+			keys = append(scope.keys, keys...)
+			scope.keys = keys[:len(scope.keys)] // keep the memory
 		}
 		stall := w.turn.lockFor(command.Write, keys)
 		if stall.Exists() || !scope.Links || !w.anyLinks(keys) {
@@ -89,6 +89,14 @@ func (w *worker) lockScript(c *command.Ctx) event.Event {
 		scope.Why = whyLinks
 	}
 	return w.stopForScript()
+}
+
+// computedKeys returns the undeclared keys that the request has locked for its scripts. It must run some.
+func (w *worker) computedKeys() []keyspace.Key {
+	if w.tx.Locks.All() {
+		return nil
+	}
+	return w.scope.keys
 }
 
 const whyLinks = "it may rename a value that links to other keys"

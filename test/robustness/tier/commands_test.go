@@ -219,10 +219,28 @@ func TestKeysThatNoRequestNames(t *testing.T) {
 		t.Errorf("SORT = %q, want %q", got, []string{"2", "", "1", "one"})
 	}
 	n.do("DEBUG TIER COLD")
-	if r := n.MustDo("EVAL", "return redis.call('GET', 'w1')", "0"); r.Text != "9.5" {
+	if r := n.MustDo("EVAL", "return redis.call('GET', redis.call('ECHO', 'w1'))", "0"); r.Text != "9.5" {
 		t.Errorf("EVAL = %v, want 9.5", r)
 	}
 	n.expectInfo("tier_sync_reads", 5)
+}
+
+func TestComputedKeysAreReadAhead(t *testing.T) {
+	t.Parallel()
+	n := start(t, "tier-min-value-size 1")
+	n.do("SET w1 9.5")
+	eval := []string{"EVAL", "return redis.call('GET', 'w' .. ARGV[1])", "0", "1"}
+	n.do("DEBUG TIER COLD")
+	if r := n.MustDo(eval...); r.Text != "9.5" {
+		t.Errorf("EVAL = %v, want 9.5", r)
+	}
+	n.do("DEBUG TIER COLD")
+	n.do("MULTI")
+	n.MustDo(eval...)
+	if r := n.do("EXEC"); !slices.Equal(r.Texts(), []string{"9.5"}) {
+		t.Errorf("EXEC = %v, want 9.5", r)
+	}
+	n.expectInfo("tier_sync_reads", 0)
 }
 
 // A script whose values keep turning cold ends up waiting with its partitions, while its loop runs other scripts.
