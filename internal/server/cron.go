@@ -290,18 +290,20 @@ func (k *housekeeper) maintain() {
 	if !k.upkeep.isDue(began, k.resting.Load()) || k.s.engine.State.Any(state.Loading) {
 		return
 	}
+	var worked time.Duration // excludes the waits for the worker lock
 	for done := false; !done; {
 		if clock.Real.Mono().Sub(began) >= k.expireBudget() {
 			return
 		}
 		k.background.Do(func(tx *keyspace.Txn) {
-			for until := clock.Real.Mono().Add(sliceTime); !done && clock.Real.Mono() < until; {
+			entered := clock.Real.Mono()
+			for !done && clock.Real.Mono().Sub(entered) < sliceTime {
 				done = k.upkeep.Step(tx)
 			}
+			worked += clock.Real.Mono().Sub(entered)
 		})
 	}
-	k.upkeep.ended = clock.Real.Mono()
-	k.upkeep.took = k.upkeep.ended.Sub(began)
+	k.upkeep.ended, k.upkeep.took = clock.Real.Mono(), worked
 }
 
 // The search for large keys takes about searchTime of each round. Each step covers searchBuckets

@@ -1,12 +1,14 @@
 package server
 
 import (
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
+	"sigrun/internal/exec"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -38,6 +40,24 @@ func TestRestingServerSpacesLongPassesOfUpkeep(t *testing.T) {
 	}
 	if busy, resting := passes(false), passes(true); busy != 60 || resting != 6 {
 		t.Errorf("%d passes in a busy minute and %d in a resting one, want 60 and 6", busy, resting)
+	}
+}
+
+func TestWaitForTheWorldIsNoWorkOfUpkeep(t *testing.T) {
+	t.Parallel()
+	s := startOn(t, vfs.NewMem(), clock.Real)
+	k := housekeeper{s: s.core, background: s.engine.NewBackground()}
+	var released clock.Mono
+	var pass sync.WaitGroup
+	s.engine.NewBackground().StopTheWorld(func(*exec.World) {
+		k.upkeep.ended = clock.Real.Mono().Add(-upkeepPause)
+		pass.Go(k.maintain)
+		clock.Sleep(10 * time.Millisecond) // only the fault needs time to show
+		released = clock.Real.Mono()
+	})
+	pass.Wait()
+	if since := clock.Real.Mono().Sub(released); k.upkeep.took > since {
+		t.Errorf("the pass claims to have worked for %v, but could run for only %v", k.upkeep.took, since)
 	}
 }
 
