@@ -65,7 +65,7 @@ func TestStopsAreCountedAndNamed(t *testing.T) {
 		"sigrun_stops_by_script:2\r", "sigrun_stops_by_transaction:1\r", "sigrun_stops_by_command:1\r",
 		"sigrun_stops_by_report:1\r", ":cause=transaction,name=scan,stops=1,", ":cause=command,name=keys,stops=1,",
 		fmt.Sprintf(":cause=script,name=%x,stops=2,", sha1.Sum([]byte(script))),
-		",why=line 1 uses a key that does not follow from KEYS and ARGV\r",
+		",why=line 1 uses a key that cannot be computed beforehand\r",
 	} {
 		if !strings.Contains(info, want) {
 			t.Errorf("INFO lacks %q", want)

@@ -87,7 +87,7 @@ var members = map[builtin]map[constant]builtin{
 func (a *analysis) mention(b builtin) value {
 	switch {
 	case b == forbidden || b == setting && a.library != nil:
-		a.giveUp("uses a global or a setting that may reach beyond the script")
+		a.giveUp("uses an unknown global or one that may reach beyond the script")
 	case b == generator:
 		a.requireKey(generatorKey)
 	}

@@ -132,9 +132,9 @@ func TestReasonNamesTheLine(t *testing.T) {
 	const get = "local function get(key)\n return redis.call('get', key)\n end\n"
 	table := coreTable(t)
 	for source, want := range map[string]string{
-		get + "get(get(KEYS[1]))":            "line 4 uses a key that does not follow from KEYS and ARGV",
+		get + "get(get(KEYS[1]))":            "line 4 uses a key that cannot be computed beforehand",
 		get + "\nredis.call('client', 'id')": "line 5 calls CLIENT ID",
-		"\nreturn loadstring":                "line 2 uses a global or a setting that may reach beyond the script",
+		"\nreturn loadstring":                "line 2 uses an unknown global or one that may reach beyond the script",
 	} {
 		if _, why := needsOf(Script(source, table)); why != want {
 			t.Errorf("%q: got %q, want %q", source, why, want)
@@ -150,6 +150,15 @@ func TestRunWithTooMuchToComputeIsOpen(t *testing.T) {
 		if why := plan.Resolve(new(Run), nil, args); why != whyTooMany {
 			t.Errorf("%s arguments: got %q", name, why)
 		}
+	}
+}
+
+func TestManyArgumentsDoNotCountAsComputedKeys(t *testing.T) {
+	plan := Script("for i = 1, #KEYS do redis.call('sadd', KEYS[i] .. ':s', unpack(ARGV)) end", coreTable(t))
+	var run Run
+	why := plan.Resolve(&run, [][]byte{{'k'}}, slices.Repeat([][]byte{{'x'}}, 300))
+	if why != "" || len(run.Keys) != 1 {
+		t.Errorf("got the keys %q and %q, want only k:s", run.Keys, why)
 	}
 }
 

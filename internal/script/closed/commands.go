@@ -34,7 +34,7 @@ func (a *analysis) command(argv list) {
 	case !known && isFixed(argv.at(0)):
 		a.postpone(argv)
 	case !known:
-		a.giveUp("calls a command whose name does not follow from KEYS and ARGV")
+		a.giveUp("calls a command whose name cannot be computed beforehand")
 	case spec == nil: // the call fails
 	case eachKey(spec, argv, func(name value) bool { a.requireKey(name); return true }):
 		a.current.links = a.current.links || spec.Is(command.LinkedKeys)

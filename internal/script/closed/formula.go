@@ -168,11 +168,30 @@ func (e *evaluator) eval(v value) datum {
 	return ofKind(kindUnknown)
 }
 
-func (e *evaluator) element(v element) datum {
-	all, i := e.args, v.index
-	if v.of == keysTable {
-		all = e.keys
+// lastIndex returns the highest value that matters for the unknown index of a term, or 0 if it has none.
+func (e *evaluator) lastIndex(v value) int {
+	switch v := v.(type) {
+	case element:
+		if v.index == anyIndex {
+			return len(e.tableOf(v))
+		}
+	case formula:
+		if v.varies > 0 {
+			return max(e.lastIndex(v.x), e.lastIndex(v.y))
+		}
 	}
+	return 0
+}
+
+func (e *evaluator) tableOf(v element) [][]byte {
+	if v.of == keysTable {
+		return e.keys
+	}
+	return e.args
+}
+
+func (e *evaluator) element(v element) datum {
+	all, i := e.tableOf(v), v.index
 	if i == anyIndex {
 		i = e.index
 	}

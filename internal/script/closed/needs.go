@@ -75,7 +75,7 @@ func (a *analysis) requireKey(v value) {
 	}
 	switch f := a.current; {
 	case termOf(v) == nil:
-		a.giveUp("uses a key that does not follow from KEYS and ARGV")
+		a.giveUp("uses a key that cannot be computed beforehand")
 	case a.spend(len(f.keys)) && !slices.ContainsFunc(f.keys, func(k key) bool { return k.name == v }):
 		f.keys = append(f.keys, key{v, a.line})
 	}

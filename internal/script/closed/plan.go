@@ -54,7 +54,7 @@ type Run struct {
 
 // The reasons for which a script may be open in one run, and closed in another.
 const (
-	whyTooMany = "it computes too many keys or too long ones"
+	whyTooMany = "it may use hundreds of undeclared keys or one that is a number or longer than 1 KB"
 	whyCommand = "the command that its arguments name needs more than known keys"
 )
 
@@ -94,10 +94,7 @@ func (r *Run) Forget() {
 // add adds all keys that a term may be. It fails beyond as many keys as there can be partitions, since locking them all
 // is then no worse.
 func (r *Run) add(name value) bool {
-	last := 0
-	if _, varies := measure(name); varies > 0 {
-		last = max(len(r.keys), len(r.args))
-	}
+	last := r.lastIndex(name)
 	if len(r.Keys)+last >= keyspace.MaxPartitions {
 		return false
 	}
