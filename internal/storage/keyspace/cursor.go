@@ -17,15 +17,24 @@ type position struct {
 // scan visits the next buckets of tb, a table of the locked partition part. After the last bucket it moves p to the
 // next partition. want selects the subtables to scan; nil means all.
 func (p *position) scan(part *partition, tb *table, want func(int) bool, buckets int, visit func(value.Object)) {
-	p.refs = p.refs[:0]
+	p.refs, p.pos = part.scan(tb, p.pos, want, buckets, p.refs[:0], visit)
+	if p.pos == 0 {
+		p.partition++
+	}
+}
+
+// scan implements position.scan. It returns the buffer refs for reuse, and the next position, or 0 at the end.
+func (part *partition) scan(
+	tb *table, pos uint64, want func(int) bool, buckets int, refs []offheap.Ref, visit func(value.Object),
+) ([]offheap.Ref, uint64) {
 	for range buckets {
-		p.refs, p.pos = tb.d.ScanSome(part.heap, p.pos, want, p.refs)
-		if p.pos == 0 {
-			p.partition++
+		refs, pos = tb.d.ScanSome(part.heap, pos, want, refs)
+		if pos == 0 {
 			break
 		}
 	}
-	part.visitAll(p.refs, visit)
+	part.visitAll(refs, visit)
+	return refs, pos
 }
 
 // visitAll prefetches the records before it visits them, so that their cache misses overlap.
@@ -41,8 +50,9 @@ func (part *partition) visitAll(refs []offheap.Ref, visit func(value.Object)) {
 // each visits all records of tb, a table of this partition. want selects the subtables; nil means all.
 func (part *partition) each(tb *table, want func(int) bool, visit func(value.Object)) {
 	const buckets = 4 // how many to prefetch at a time
-	for p := (position{partition: part.index}); p.partition == part.index; {
-		p.scan(part, tb, want, buckets, visit)
+	var room [16 * buckets]offheap.Ref
+	for pos, more := uint64(0), true; more; more = pos != 0 {
+		_, pos = part.scan(tb, pos, want, buckets, room[:0], visit)
 	}
 }
 

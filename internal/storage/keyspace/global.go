@@ -33,10 +33,12 @@ func (g Global) Flush(db int, async bool) (removed int) {
 		ks.Forecast.Flush(db)
 	}
 	g.changedAll(db, db)
+	tables := make([]*table, 0, preallocatedDBs)
 	for _, part := range ks.partitions {
-		tables := []*table{part.tableOf(max(db, 0))}
 		if db < 0 {
-			tables = part.allVisible()
+			tables = part.appendVisible(tables[:0])
+		} else {
+			tables = append(tables[:0], part.tableOf(db))
 		}
 		removed += ks.flush(part, tables, async)
 	}

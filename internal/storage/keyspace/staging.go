@@ -102,7 +102,7 @@ func (g Global) Replace(s *Staging) {
 	ks.Forecast.FlushAll()
 	g.t.dropEmptied()
 	for _, part := range ks.partitions {
-		for _, tb := range part.allVisible() {
+		for _, tb := range part.appendVisible(nil) {
 			ks.place(part, tb.db, part.none)
 			if !tb.d.Unused(part.heap) { // even a table without keys may own memory
 				ks.trash.add(discarded{part: part, tb: tb})

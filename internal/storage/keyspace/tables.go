@@ -185,8 +185,8 @@ func (part *partition) visibleFrom(db int) iter.Seq2[int, *table] {
 	}
 }
 
-// allVisible returns the tables of all databases, for a caller that is about to replace some of them.
-func (part *partition) allVisible() (tables []*table) {
+// appendVisible appends the tables of all databases, for a caller that is about to replace some of them.
+func (part *partition) appendVisible(tables []*table) []*table {
 	for _, tb := range part.visibleFrom(0) {
 		tables = append(tables, tb)
 	}
