@@ -179,8 +179,8 @@ var restoreds = sync.Pool{New: func() any {
 
 // release returns r to the pool. That invalidates r.text, which may be a view of a borrowed block.
 func (r *restored) release() {
-	r.reader.Borrow(nil)
-	*r = restored{checkRoom: r.checkRoom}
+	r.reader.Clear()
+	*r = restored{checkRoom: r.checkRoom, reader: r.reader}
 	restoreds.Put(r)
 }
 

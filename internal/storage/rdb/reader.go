@@ -77,6 +77,12 @@ func (r *Reader) Reset(p []byte) {
 	*r = Reader{buf: p, end: len(p), long: r.long, plain: r.plain, file: r.file}
 }
 
+// Clear makes r drop its input and what it has borrowed. It keeps only scratch memory of a moderate size.
+func (r *Reader) Clear() {
+	r.Borrow(nil)
+	*r = Reader{long: scratch(r.long), plain: scratch(r.plain)}
+}
+
 // Offset is the number of bytes consumed.
 func (r *Reader) Offset() int64 { return r.base + int64(r.pos) }
 
