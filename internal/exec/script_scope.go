@@ -91,7 +91,7 @@ func (w *worker) lockScript(c *command.Ctx) event.Event {
 	return w.stopForScript()
 }
 
-// computedKeys returns the undeclared keys that the request has locked for its scripts. It must run some.
+// computedKeys returns the undeclared keys that a request with scripts has locked for them.
 func (w *worker) computedKeys() []keyspace.Key {
 	if w.tx.Locks.All() {
 		return nil
