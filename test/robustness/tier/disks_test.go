@@ -53,7 +53,7 @@ func TestLoopGoesOnDuringASyncRead(t *testing.T) {
 	n.fillCold(0, 1)
 	held, release := n.hang(vfs.OpRead)
 	script := n.dial()
-	script.Send("EVAL", "return redis.call('GET', ARGV[1])", "0", key(0))
+	script.Send("EVAL", "return redis.call('GET', redis.call('ECHO', ARGV[1]))", "0", key(0))
 	testkit.Eventually(t, "the read", func() bool { return held.Load() == 1 })
 	n.expect("PING", "PONG")
 	n.expectInfo("tier_sync_reads", 1)
@@ -118,7 +118,7 @@ func TestUnreadableValues(t *testing.T) {
 			}
 			replies := n.Pipeline([]string{"MULTI"}, []string{"INCR", "counter"}, get(0), []string{"EXEC"})
 			script := n.Do("EVAL", "redis.call('INCR', 'counter') return redis.call('GET', KEYS[1])", "1", key(0))
-			undeclared := n.Do("EVAL", "return redis.pcall('GET', 'key:0').err", "0")
+			undeclared := n.Do("EVAL", "return redis.pcall('GET', redis.call('ECHO', 'key:0')).err", "0")
 			for _, r := range []testkit.Reply{replies[3], script, undeclared} {
 				if !strings.Contains(r.Text, "IOERR") {
 					t.Errorf("got %s, want IOERR", testkit.Show(r))

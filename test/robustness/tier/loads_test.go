@@ -21,7 +21,7 @@ func TestFailedLoadChangesNothing(t *testing.T) {
 	for _, line := range []string{
 		"SORT l BY w*", "SORT l BY h*->f STORE l", "SORT_RO l GET # GET w*", "SORT l GET h*->f STORE l",
 		"RENAME h1 doc:old", "RENAMENX h1 doc:new", "MOVE other:1 1", "DEBUG HTSTATS-KEY h1",
-		"EVAL return(redis.call('APPEND','w1','0')) 0",
+		"EVAL return(redis.call('APPEND',redis.call('ECHO','w1'),'0')) 0",
 	} {
 		t.Run(line, func(t *testing.T) {
 			n := start(t, "tier-min-value-size 1", "maxmemory 64mb")
