@@ -17,11 +17,12 @@ import (
 // keys first. It then prefetches buckets, records and elements while earlier
 // requests run, so the misses overlap.
 
-// A window ends at maxWindowRequests or maxWindowKeys. That is enough for cache misses to overlap,
+// A window ends when it reaches one of these limits. That is enough for cache misses to overlap,
 // and few enough for prefetched lines to stay in the first-level cache.
 const (
 	maxWindowRequests = 64
 	maxWindowKeys     = 128
+	maxWindowArgs     = 2048
 )
 
 // request is a parsed command line in a window.
@@ -91,9 +92,9 @@ func (win *window) clear() {
 	win.prefetch.reset()
 }
 
-// full reports whether the window has reached its limit of requests or keys.
+// full reports whether the window has reached its limit of requests, keys or arguments.
 func (win *window) full() bool {
-	return len(win.requests) == maxWindowRequests || len(win.keys) >= maxWindowKeys
+	return len(win.requests) == maxWindowRequests || len(win.keys) >= maxWindowKeys || len(win.args) >= maxWindowArgs
 }
 
 // addParsed appends a request that was parsed elsewhere. spec may be nil. Apply workers call clear, addParsed and

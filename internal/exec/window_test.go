@@ -3,6 +3,7 @@ package exec
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"sigrun/internal/exec/exectest"
@@ -58,6 +59,7 @@ func TestWindowEnds(t *testing.T) {
 	}{
 		{"requests", "nopass", "ping\n", 64},
 		{"keys", "nopass", "mget a b c d\n", 32},
+		{"arguments", "nopass", "hset k" + strings.Repeat(" f v", 255) + "\n", 4},
 		{"a possible login", ">secret", "ping\n", 1},
 	} {
 		r := newWorkerRig(t)
