@@ -85,22 +85,45 @@ func (t *TopN) Collect(h Hit) {
 	if t.full && t.order.Compare(h, t.hits[t.n-1]) > 0 {
 		return
 	}
+	if t.n <= maxSorted {
+		t.insert(h)
+		return
+	}
 	if !t.charge(h) {
 		return
 	}
 	h.Key.Bytes = bytes.Clone(h.Key.Bytes)
-
-	if t.n <= maxSorted {
-		i, _ := slices.BinarySearchFunc(t.hits, h, t.order.Compare)
-		t.hits = slices.Insert(t.hits[:min(len(t.hits), t.n-1)], i, h)
-		t.full = len(t.hits) == t.n
-		return
-	}
 	t.hits = budget.Append(t.budget, t.hits, h)
 	if len(t.hits) == 2*t.n {
 		t.hits = t.Sorted()
 		t.full = true
 	}
+}
+
+// insert puts a hit that is among the first n into the sorted hits. Asking for the newest documents is the worst case,
+// and a common one: every hit then goes to the front, and its key is about as long as the one that drops out.
+func (t *TopN) insert(h Hit) {
+	var dropped Hit
+	if t.full {
+		dropped, t.hits, t.full = t.hits[t.n-1], t.hits[:t.n-1], false
+		t.bytes -= dropped.size()
+	}
+	if !t.charge(h) {
+		return
+	}
+	if len(dropped.Key.Bytes) == len(h.Key.Bytes) {
+		h.Key.Bytes = append(dropped.Key.Bytes[:0], h.Key.Bytes...)
+	} else {
+		h.Key.Bytes = bytes.Clone(h.Key.Bytes)
+	}
+
+	i := 0
+	if len(t.hits) > 0 && t.order.Compare(h, t.hits[0]) > 0 {
+		i, _ = slices.BinarySearchFunc(t.hits, h, t.order.Compare)
+	}
+	t.hits = append(t.hits, Hit{}) // slices.Insert would move h to the heap
+	copy(t.hits[i+1:], t.hits[i:])
+	t.hits[i], t.full = h, len(t.hits) == t.n
 }
 
 // charge reports whether there is memory for one more hit.

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"testing"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/module/search/document"
+	"sigrun/internal/testkit"
 )
 
 func idsOf(hits []Hit) (ids []uint64) {
@@ -28,7 +30,7 @@ func TestAgainstSorting(t *testing.T) {
 			id := i * 7 % 500 // in no order
 			scores[id] = random.Uint64n(50)
 			byScore.CollectScore(id, float64(scores[id]))
-			text = fmt.Appendf(text[:0], "%02d", scores[id])
+			text = fmt.Appendf(text[:0], "%02d%.*s", scores[id], int(scores[id]%3), "..") // of several lengths
 			byText.Collect(Hit{id, document.TextValue(text)})
 		}
 
@@ -53,6 +55,26 @@ func TestHitsWithoutAKeyComeLast(t *testing.T) {
 		}
 		if got := idsOf(top.Sorted()); !slices.Equal(got, want) {
 			t.Errorf("descending %t: got %v, want %v", descending, got, want)
+		}
+	}
+}
+
+func TestHitsThatEachComeFirstNeedNoMemory(t *testing.T) {
+	top, id := NewTopN(10, Order{Descending: true}, nil), uint64(1000)
+	var text []byte
+	collect := func() {
+		id++
+		text = strconv.AppendUint(text[:0], id, 10)
+		top.Collect(Hit{id, document.TextValue(text)})
+	}
+	for range 10 {
+		collect()
+	}
+	testkit.Allocs(t, 0, collect)
+	collect()
+	for i, h := range top.Sorted() {
+		if want := id - uint64(i); h.ID != want || string(h.Key.Bytes) != fmt.Sprint(want) {
+			t.Errorf("hit %d is %d with the key %s, want %d for both", i, h.ID, h.Key.Bytes, want)
 		}
 	}
 }
