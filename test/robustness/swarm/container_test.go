@@ -131,7 +131,8 @@ func (r *run) startFromSnapshot(source *harness.Node) *harness.Node {
 }
 
 // expectWhatFits is expectState for a primary, and returns the state that it has. The size of the same data varies with
-// dictionaries and hash seeds, and a cache evicts what then lies above maxmemory. That has to be within the margin.
+// dictionaries and hash seeds, and a cache evicts what then lies above maxmemory. That has to be within the margin,
+// but for the last key: it goes whole, however little of it is too much, and a queue can be larger than the margin.
 func (r *run) expectWhatFits(when string, n *harness.Node, want state) state {
 	if r.keepsAllKeys() {
 		r.expectState(when, n, want)
@@ -141,7 +142,7 @@ func (r *run) expectWhatFits(when string, n *harness.Node, want state) state {
 	if got.digest == want.digest {
 		return got
 	}
-	var kept, lostBytes int64
+	var kept, lostBytes, largest int64
 	for keys := range slices.Chunk(want.holder.Do("KEYS", "*").Texts(), 1000) {
 		query := append([]string{"DEBUG", "DIGEST-VALUE"}, keys...)
 		before, after := want.holder.Do(query...).Texts(), n.Do(query...).Texts()
@@ -150,15 +151,17 @@ func (r *run) expectWhatFits(when string, n *harness.Node, want state) state {
 			case after[i] == before[i]:
 				kept++
 			case strings.Trim(after[i], "0") == "":
-				lostBytes += want.holder.Do("MEMORY", "USAGE", key).Int()
+				size := want.holder.Do("MEMORY", "USAGE", key).Int()
+				lostBytes, largest = lostBytes+size, max(largest, size)
 			default:
 				r.t.Fatalf("%s: port %s has another value of %s", when, n.Port, key)
 			}
 		}
 	}
-	r.t.Logf("%s: port %s has evicted %d keys of %d bytes", when, n.Port, want.keys-kept, lostBytes)
-	if kept != got.keys || kept == want.keys || lostBytes > margin {
-		r.t.Fatalf("%s: port %s has %d keys, and %d of the %d former ones; want only evictions, of up to %d bytes",
+	r.t.Logf("%s: port %s has evicted %d keys of %d bytes, the largest of %d",
+		when, n.Port, want.keys-kept, lostBytes, largest)
+	if kept != got.keys || kept == want.keys || lostBytes-largest > margin {
+		r.t.Fatalf("%s: port %s has %d keys, and %d of the %d former ones; want only evictions, of %d bytes and a key",
 			when, n.Port, got.keys, kept, want.keys, margin)
 	}
 	return got
