@@ -20,7 +20,7 @@ func setNoise(n *harness.Node, prefix string, count, size int) {
 }
 
 func TestAdaptiveSparesLocksAfterALoad(t *testing.T) {
-	const locks, writes = 100, 20_000
+	const locks, writes, large = 100, 20_000, 70
 	restart := func(f *harness.Fleet) *harness.Node {
 		f.Primary.Shutdown()
 		f.Primary.Restart()
@@ -73,9 +73,10 @@ func TestAdaptiveSparesLocksAfterALoad(t *testing.T) {
 
 			n := c.load(f)
 			// Large values evict many keys, while the locks stay among the most recently written tenth.
-			setNoise(n, "large", 100, 40_000)
-			if left := int(n.Run("DBSIZE").Int()); left > keys*2/3 {
-				t.Fatalf("%d of %d keys are left, so too few were evicted", left, keys)
+			setNoise(n, "large", large, 40_000)
+			n.Await("the eviction of a third of the keys", func() bool { return int(n.Run("DBSIZE").Int()) < keys*2/3 })
+			if left, recent := int(n.Run("DBSIZE").Int()), locks+keys/50+large; left < 10*recent {
+				t.Fatalf("%d keys are left, want so many that the last %d are within a tenth", left, recent)
 			}
 			if held := len(n.Run("KEYS lock*").Elems); held != locks {
 				t.Errorf("%d of %d locks are left", held, locks)
