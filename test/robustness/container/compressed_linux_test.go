@@ -199,6 +199,9 @@ func countersAndQueues(tr *trial) {
 		push[0][1] = fmt.Sprint("queue:", n%queues)
 		return push
 	})
+	s.Await("the end of eviction", func() bool { // the housekeeper goes on where the last write has run out of time
+		return s.Number("sigrun_memory_data_bytes") <= s.Number("maxmemory")
+	})
 	keys := counters + queues
 	if evicted := s.Number("evicted_keys"); evicted > counters/100 {
 		tr.Errorf("%d keys were evicted, although all fit", evicted)
