@@ -22,7 +22,7 @@ import (
 const (
 	maxWindowRequests = 64
 	maxWindowKeys     = 128
-	maxWindowArgs     = 2048
+	maxWindowArgs     = 2048 // or a pipeline of long requests would outgrow maxKeptArgs, and allocate in each tick
 )
 
 // request is a parsed command line in a window.

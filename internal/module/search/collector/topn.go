@@ -105,7 +105,9 @@ func (t *TopN) Collect(h Hit) {
 func (t *TopN) insert(h Hit) {
 	var dropped Hit
 	if t.full {
-		dropped, t.hits, t.full = t.hits[t.n-1], t.hits[:t.n-1], false
+		dropped = t.hits[t.n-1]
+		t.hits = t.hits[:t.n-1]
+		t.full = false
 		t.bytes -= dropped.size()
 	}
 	if !t.charge(h) {
@@ -123,7 +125,8 @@ func (t *TopN) insert(h Hit) {
 	}
 	t.hits = append(t.hits, Hit{}) // slices.Insert would move h to the heap
 	copy(t.hits[i+1:], t.hits[i:])
-	t.hits[i], t.full = h, len(t.hits) == t.n
+	t.hits[i] = h
+	t.full = len(t.hits) == t.n
 }
 
 // charge reports whether there is memory for one more hit.
