@@ -103,8 +103,8 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, 
 			r.note(result, now)
 		}
 		gained = gained || result.saved > 0
-		// maxTime applies only once something was saved. A fruitless search runs out of credit within milliseconds.
-		hasTime := !gained || now.Sub(began) < maxTime
+		// A fruitless sweep needs no maxTime, because it runs out of credit within milliseconds.
+		hasTime := !gained && !tx.HasFirst() || now.Sub(began) < maxTime
 		more = hasTime && (r.benefit.good() || tx.HasFirst()) && (!gained || c.opt.Host.Meter.LimitedFor(tx) > goal)
 	}
 	if hadCredit && !r.benefit.good() {
@@ -114,7 +114,7 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, 
 		r.charge(began, now.Sub(began))
 	}
 	c.opt.Host.Cycle.Compress.ForegroundNanos.Add(int64(now.Sub(began)))
-	if !gained {
+	if !gained && !tx.HasFirst() {
 		return r.result(now)
 	}
 	c.wake.Raise()

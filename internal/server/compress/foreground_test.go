@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
+	"sigrun/internal/datatype/list/quicklist"
 	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
@@ -94,4 +95,30 @@ func TestMakingRoomLetsOthersLook(t *testing.T) {
 		c.Shrink(f.Txn, memory.Stream, loadLimit, time.Millisecond)
 		return looked.Load()
 	})
+}
+
+// TestWriterLeavesALongPassInTime has the sweep stop in the middle of a queue in which nothing is left to compress.
+func TestWriterLeavesALongPassInTime(t *testing.T) {
+	const nodes = 8 * passNodes
+	f := newFixture(t)
+	c := newLoadCompressor(f)
+	f.push(false, nodes)
+	f.expectStored("the backlog", allOnes, nodes-2)
+	f.overfill()
+	for passing := false; !passing; {
+		f.oneBatch(selection{})
+		f.useQueue(func(q quicklist.List) { passing = q.Chain().Status().Left > 0 })
+	}
+	f.SweepFirst(queue)
+	defer f.ForgetFirst()
+	calls := 0
+	for ; f.HasFirst(); calls++ {
+		if result := c.Shrink(f.Txn, memory.Writer, loadLimit, 0); f.HasFirst() && result != memory.Working {
+			t.Fatalf("in the middle of the queue, the result is %d, and a cache would evict", result)
+		}
+	}
+	// It ends the pass of the sweep, and makes a thorough one.
+	if want := 2 * nodes / passNodes; calls != want {
+		t.Errorf("%d calls without time for %d nodes, want %d with one batch each", calls, nodes, want)
+	}
 }

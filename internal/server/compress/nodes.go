@@ -22,6 +22,8 @@ type nodeSearch struct {
 	now    clock.UnixMilli
 	// wants reports whether the node at a position should be taken. It may age the node.
 	wants func(p nodecodec.Position) bool
+	// takesAll is set if wants spares no inner node that may shrink.
+	takesAll bool
 
 	visited int
 }
@@ -40,10 +42,14 @@ func (s *nodeSearch) passing() bool { return s.status.Left > 0 }
 // if a writer appends faster than the hand moves.
 func (s *nodeSearch) beginPass() {
 	s.status.Hand, s.status.Left = noNode, uint32(min(int64(s.chain.Len()), math.MaxUint32))
+	s.status.Thorough = true
 }
 
 // pass moves the hand on, and reports whether it has stopped at a wanted node.
 func (s *nodeSearch) pass() (found bool) {
+	if !s.takesAll {
+		s.status.Gaps, s.status.Thorough = true, false
+	}
 	for !found && s.passing() && s.visited < passNodes {
 		next := s.chain.End(false)
 		if s.status.Hand != noNode {
@@ -59,7 +65,7 @@ func (s *nodeSearch) pass() (found bool) {
 		found = s.wants(next)
 	}
 	if !s.passing() {
-		s.status.PassEnded = uint32(s.now)
+		s.status.PassEnded, s.status.Gaps = uint32(s.now), !s.status.Thorough
 	}
 	if !s.passing() && !found {
 		s.status.Hand = noNode // or jump would miss the last node, once that is an inner one
@@ -70,6 +76,9 @@ func (s *nodeSearch) pass() (found bool) {
 // jump moves the hand to a wanted node beside the hand or beside an end, and reports whether there is one. Writers at
 // the memory limit cannot wait for a pass over a long backlog, and their new nodes form a run that begins at an end.
 func (s *nodeSearch) jump() (found bool) {
+	if s.passing() && s.status.Gaps { // the pass would miss them
+		return false
+	}
 	hand := s.status.Hand
 	for _, from := range [...]struct {
 		node nodecodec.Position
@@ -92,10 +101,15 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 	status := chain.Status()
 	status.InUse = status.InUse && !t.Access().Unused(o.Rec, t.Keyspace().Compression.Expansion.Window())
 	s.urgent = s.urgent && (s.inUse || !status.InUse) // its idle nodes are still taken
+	own := table == keyspace.NewestTable
+	if own && !s.urgent {
+		return true
+	}
+	s.sparesNewest = s.sparesNewest && own
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
 	choice := nodeChoice{selection: s, batch: b, t: t, value: o, chain: chain, idle: unused && t.Access().SeesReads()}
 	choice.audience = b.sweep.Audience(t, table, o)
-	search := nodeSearch{chain: chain, status: status, now: t.Now(), wants: choice.visit}
+	search := nodeSearch{chain: chain, status: status, now: t.Now(), wants: choice.visit, takesAll: s.urgent}
 
 	jumped := false
 	if s.urgent {
@@ -104,7 +118,9 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 		choice.retry = s.retry
 	}
 	found := jumped
-	if !found && table != keyspace.NewestTable {
+	// The sweep may be a million keys away, so a writer closes the gaps in its own value.
+	passes := !jumped && (!own || status.Gaps)
+	if passes {
 		passIsDue := s.urgent || unused || search.sinceLastPass() >= 1000*int64(s.idleSeconds)
 		if passIsDue && !search.passing() {
 			search.beginPass()
@@ -116,7 +132,7 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 		b.addNode(t, table, o, chain.Node(search.status.Hand))
 	}
 	b.tally.visited += search.visited
-	if search.passing() || jumped { // after a whole pass, another would retry the same nodes
+	if jumped || passes && (own || search.passing()) { // after a whole pass, the sweep would retry the same nodes
 		b.sweep.Again()
 		return false
 	}
@@ -157,8 +173,8 @@ func (c *nodeChoice) visit(p nodecodec.Position) (take bool) {
 
 // takesEnd decides on the first or the last node. The ends of a short stream follow the rules for a whole value.
 func (c *nodeChoice) takesEnd() bool {
-	isShort, spared := c.chain.PlainSize() <= nodecodec.MaxShort, c.chain.Status().InUse && !c.inUse
-	return isShort && !spared && c.batch.isSpare(c.t, c.selection, c.value)
+	spared := c.sparesNewest || c.chain.Status().InUse && !c.inUse
+	return c.chain.PlainSize() <= nodecodec.MaxShort && !spared && c.batch.isSpare(c.t, c.selection, c.value)
 }
 
 func (b *batch) addNode(t *keyspace.Txn, table int, o value.Object, n nodecodec.Node) {

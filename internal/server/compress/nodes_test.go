@@ -1,10 +1,12 @@
 package compress
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/datatype/list"
 	"sigrun/internal/datatype/list/quicklist"
 	"sigrun/internal/datatype/stream"
@@ -89,20 +91,72 @@ func TestNewNodesAreFoundAtOnce(t *testing.T) {
 	f := newFixture(t)
 	f.push(false, backlog)
 	f.expectStored("the backlog", allOnes, backlog-2)
-	c := &f.ks.Compression
 	for _, front := range []bool{false, true} {
 		f.push(front, added)
-		var b batch
-		e, visited := c.Codec.Encoder(), 0
-		for goal := f.frames() + added; f.frames() < goal && visited < backlog; visited += b.tally.visited {
-			b.gather(f.Txn, allOnes)
-			b.encode(e)
-			b.commit(f.Txn)
+		visited := 0
+		for goal := f.frames() + added; f.frames() < goal && visited < backlog; {
+			visited += f.oneBatch(allOnes).visited
 		}
-		c.Codec.Return(e)
 		if visited > 5*added {
 			t.Errorf("front %v: %d visits for %d new nodes, want at most %d", front, visited, added, 5*added)
 		}
+	}
+}
+
+// oneBatch gathers, encodes and commits once.
+func (f *fixture) oneBatch(s selection) tally {
+	c := &f.ks.Compression.Codec
+	e := c.Encoder()
+	defer c.Return(e)
+	var b batch
+	b.gather(f.Txn, s)
+	b.encode(e)
+	b.commit(f.Txn)
+	return b.tally
+}
+
+// compressAsWriter runs batches on the queue alone, until it has no more work or most have run. It returns how many
+// have run.
+func (f *fixture) compressAsWriter(most int) (batches int) {
+	f.SweepFirst(queue)
+	defer f.ForgetFirst()
+	for ; batches < most && f.HasFirst(); batches++ {
+		f.oneBatch(allOnes)
+	}
+	return batches
+}
+
+// TestWriterFindsItsWholeBacklog lets the sweep and a writer move the hand in turns. Then the sweep stays away, as it
+// does among a million other keys.
+func TestWriterFindsItsWholeBacklog(t *testing.T) {
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			f, r := newFixture(t), rng.New(seed)
+			nodes := 400
+			f.push(false, nodes)
+			for range 200 {
+				switch r.Uint64n(8) {
+				case 0:
+					f.push(r.Uint64n(2) == 0, 3)
+					nodes += 3
+				case 1:
+					f.compressAsWriter(2)
+				case 2:
+					f.pass(time.Second)
+				case 3:
+					f.oneBatch(allOnes)
+				default:
+					f.oneBatch(idleOnes)
+				}
+			}
+			if most := 2 * nodes; f.compressAsWriter(most) == most {
+				t.Errorf("the writer is not done with %d nodes after %d batches", nodes, most)
+			}
+			f.expectPlainNodes(0, nodes-1)
+			if batches := f.compressAsWriter(nodes); batches != 1 {
+				t.Errorf("the next writer needs %d batches to find nothing, want 1", batches)
+			}
+		})
 	}
 }
 

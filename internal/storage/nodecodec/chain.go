@@ -42,7 +42,9 @@ type Status struct {
 	Left      uint32 // how many more nodes the present pass visits; 0 between passes
 	PassEnded uint32 // when the last pass ended, in Unix milliseconds modulo 2^32
 
-	InUse bool // a node was needed again after it had been compressed
+	InUse    bool // a node was needed again after it had been compressed
+	Gaps     bool // there may be plain nodes between compressed ones, which only a pass finds
+	Thorough bool // the present pass has spared no node, so it ends the gaps
 }
 
 // Chain is the sequence of nodes of one value. None of its methods counts as an access to a node, or changes what the
