@@ -47,6 +47,7 @@ type Compressor struct {
 	batches  sync.Pool
 	trainer  trainer
 	throttle throttle
+	lead     atomic.Pointer[lead]
 	search   search
 
 	wake    event.Wakeup

@@ -1,6 +1,7 @@
 package compress
 
 import (
+	"bytes"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -69,6 +70,19 @@ func (r *throttle) charge(now clock.Mono, worked time.Duration) {
 
 func (r *throttle) overworked(now clock.Mono) bool { return r.paidUntil.Load().Sub(now) > maxDebt }
 
+// lead names the list or stream in which a writer has last saved memory. Its backlog may be all that is left to
+// compress, and a sweep may give up long before it gets there.
+type lead struct {
+	db  int
+	key keyspace.Key
+}
+
+func (c *Compressor) noteLead(db int, k keyspace.Key) {
+	if l := c.lead.Load(); l == nil || l.db != db || !bytes.Equal(l.key.B, k.B) {
+		c.lead.Store(&lead{db, keyspace.KeyOf(bytes.Clone(k.B))})
+	}
+}
+
 // Resume ends a pause of Shrink, because there is more to compress.
 func (c *Compressor) Resume() { c.throttle.reset() }
 
@@ -81,6 +95,23 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, 
 	if !c.Enabled() {
 		return memory.Spent
 	}
+	result, l := c.shrink(tx, caller, goal, maxTime), c.lead.Load()
+	if result != memory.Spent || l == nil || caller.Replays() {
+		return result
+	}
+	defer tx.Select(tx.DB())
+	defer tx.ForgetFirst()
+	tx.Select(l.db)
+	tx.SweepFirst(l.key)
+	result = c.shrink(tx, caller, goal, maxTime)
+	if result == memory.Spent {
+		c.lead.CompareAndSwap(l, nil)
+	}
+	return result
+}
+
+// shrink begins with the value of SweepFirst, if there is one, and goes on with the sweep.
+func (c *Compressor) shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTime time.Duration) memory.Result {
 	r, began := &c.throttle, clock.Real.Mono()
 	if !r.mayTry(began) && !tx.HasFirst() {
 		return r.result(began)
@@ -101,6 +132,9 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, 
 		now = clock.Real.Mono()
 		if result.saved > 0 || !own {
 			r.note(result, now)
+		}
+		if own && result.saved > 0 && !caller.Replays() {
+			c.noteLead(tx.First())
 		}
 		gained = gained || result.saved > 0
 		// A fruitless sweep needs no maxTime, because it runs out of credit within milliseconds.

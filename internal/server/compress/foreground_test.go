@@ -1,6 +1,7 @@
 package compress
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -95,6 +96,33 @@ func TestMakingRoomLetsOthersLook(t *testing.T) {
 		c.Shrink(f.Txn, memory.Stream, loadLimit, time.Millisecond)
 		return looked.Load()
 	})
+}
+
+// TestOthersCompressTheQueueOfAWriter has the sweep give up before it reaches the queue, as it does among counters.
+func TestOthersCompressTheQueueOfAWriter(t *testing.T) {
+	const nodes, queueDB = 100, 2
+	f := newFixture(t)
+	c := newLoadCompressor(f)
+	f.overfill()
+	f.Select(queueDB)
+	f.push(false, nodes)
+	f.SweepFirst(queue)
+	c.Shrink(f.Txn, memory.Writer, 0, 0)
+	f.ForgetFirst()
+
+	f.Select(0)
+	shrink := func() memory.Result {
+		c.throttle = throttle{}
+		c.throttle.pausedUntil.Store(math.MaxInt64)
+		return c.Shrink(f.Txn, memory.Housekeeper, 0, 0)
+	}
+	for calls := 0; shrink() == memory.Working; calls++ {
+		if f.DB() != 0 || f.HasFirst() || calls > nodes {
+			t.Fatalf("call %d has left database %d selected, and HasFirst %v", calls, f.DB(), f.HasFirst())
+		}
+	}
+	f.Select(queueDB)
+	f.expectPlainNodes(0, nodes-1)
 }
 
 // TestWriterLeavesALongPassInTime has the sweep stop in the middle of a queue in which nothing is left to compress.

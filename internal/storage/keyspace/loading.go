@@ -34,6 +34,9 @@ func (t *Txn) SweepUnfinished(k Key, kind dict.Kind, word uint64) {
 	t.newest.unfinished = value.Object{Heap: t.ks.partitionOf(k.Hash).heap, Rec: dict.In(record)}
 }
 
+// First returns the arguments of SweepFirst: the database that was selected, and the key.
+func (t *Txn) First() (db int, k Key) { return t.newest.db, t.newest.key }
+
 // ForgetFirst undoes SweepFirst.
 func (t *Txn) ForgetFirst() { t.newest = newest{} }
 
