@@ -3,6 +3,7 @@ package searchcmd_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -74,6 +75,7 @@ func TestSearchDefersWritesOnAFullServer(t *testing.T) {
 	c.run("FT.CREATE i SKIPINITIALSCAN SCHEMA t TEXT")
 	c.overfill()
 	c.run("DEL d1199; CONFIG SET maxmemory 0; RENAME d1200 moved")
+	c.Timeout = 2 * time.Minute // the query waits for all deferred documents, which is slow under the race detector
 	c.await("FT.SEARCH i all LIMIT 0 0", "*[:199]")
 	c.expect("INFO search", "search_OOM_indexing_failures_indexes_count:0")
 }
