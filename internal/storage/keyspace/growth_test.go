@@ -102,7 +102,7 @@ func TestCountsAndExpiryFollowTheTables(t *testing.T) {
 			counts.Update(f.Txn)
 			got, _ := counts.Totals()
 			for i := range got {
-				got[i].timeSum, got[i].samples = 0, 0
+				got[i].timeHigh, got[i].timeLow, got[i].samples = 0, 0, 0
 			}
 			want, sum := model.counts(f.Now())
 			keys, volatile := counts.Sum()

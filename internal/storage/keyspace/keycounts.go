@@ -63,12 +63,16 @@ type DBCounts struct {
 	// Arrays and PathHashes count the keys of these types, including those of hidden hash slots.
 	Arrays, PathHashes int64
 
-	// timeSum adds up the expiry times of a sample of keys. In a result of Totals they count from the last update.
-	timeSum, samples int64
+	// The expiry times of a sample of keys add up to timeHigh<<32 + timeLow, because two far ones would overflow one
+	// word. In a result of Totals they count from the last update.
+	timeHigh, timeLow, samples int64
 }
 
 // AverageTTL estimates the mean time to live of the volatile keys, in milliseconds.
-func (d DBCounts) AverageTTL() int64 { return max(d.timeSum/max(d.samples, 1), 0) }
+func (d DBCounts) AverageTTL() int64 {
+	n := max(d.samples, 1)
+	return max((d.timeHigh/n)<<32+((d.timeHigh%n)<<32+d.timeLow)/n, 0)
+}
 
 // add adds o to d if sign is 1, and subtracts it if sign is -1.
 func (d *DBCounts) add(o *DBCounts, sign int) {
@@ -77,7 +81,8 @@ func (d *DBCounts) add(o *DBCounts, sign int) {
 	d.Timed += sign * o.Timed
 	d.Arrays += int64(sign) * o.Arrays
 	d.PathHashes += int64(sign) * o.PathHashes
-	d.timeSum += int64(sign) * o.timeSum
+	d.timeHigh += int64(sign) * o.timeHigh
+	d.timeLow += int64(sign) * o.timeLow
 	d.samples += int64(sign) * o.samples
 }
 
@@ -92,7 +97,7 @@ func (c *KeyCounts) Totals() (dbs []DBCounts, watched int) {
 	for _, d := range c.dbs.from(0) {
 		if d.Keys > 0 {
 			dbs = append(dbs, *d)
-			dbs[len(dbs)-1].timeSum -= d.samples * int64(c.now)
+			dbs[len(dbs)-1].timeLow -= d.samples * int64(c.now)
 		}
 	}
 	return dbs, watched
@@ -208,7 +213,9 @@ func (part *partition) sampleExpiries(t *Txn, tb *table, d *DBCounts) {
 		refs, pos = tb.d.Scan(part.heap, pos, room[:0])
 		part.visitAll(refs, func(o value.Object) {
 			if o.Rec.HasExpiry() {
-				d.timeSum += int64(max(o.Rec.Expiry(), t.now))
+				at := int64(max(o.Rec.Expiry(), t.now))
+				d.timeHigh += at >> 32
+				d.timeLow += int64(uint32(at))
 				d.samples++
 			}
 		})

@@ -50,7 +50,7 @@ func TestAverageTTL(t *testing.T) {
 	f.LockAll()
 	defer f.Unlock()
 	var keyCounts KeyCounts
-	for _, ttl := range []int64{5000, 9000, 0} {
+	for _, ttl := range []int64{5000, 9000, 1 << 62, 0} {
 		for i := range 2000 {
 			expiry := NoExpiry
 			if ttl > 0 {
