@@ -71,7 +71,9 @@ type DBCounts struct {
 // AverageTTL estimates the mean time to live of the volatile keys, in milliseconds.
 func (d DBCounts) AverageTTL() int64 {
 	n := max(d.samples, 1)
-	return max((d.timeHigh/n)<<32+((d.timeHigh%n)<<32+d.timeLow)/n, 0)
+	high, remainder := d.timeHigh/n, d.timeHigh%n // a long division, one word at a time
+	low := (remainder<<32 + d.timeLow) / n
+	return max(high<<32+low, 0)
 }
 
 // add adds o to d if sign is 1, and subtracts it if sign is -1.
