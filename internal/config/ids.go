@@ -301,5 +301,12 @@ const (
 	QuorumSharded   // quorum-sharded
 	QuorumTimeout   // quorum-timeout
 
+	DatabaseMaxMemory        // database-maxmemory
+	DatabaseMaxMemoryPolicy  // database-maxmemory-policy
+	UserMaxClients           // user-maxclients
+	UserMaxCommandsPerSecond // user-max-commands-per-second
+	UserMaxBytesPerSecond    // user-max-bytes-per-second
+	UserMaxBulkLen           // user-max-bulk-len
+
 	numCoreIDs
 )

@@ -22,6 +22,7 @@ type input struct {
 	old   stored
 	// more means that an earlier line set this setting, so a multi-line list (save) is appended to.
 	more   bool
+	whole  bool         // see Caller.Group
 	fs     FS           // nil if there is none
 	curDir string       // what a relative directory is relative to
 	memory func() int64 // the process's memory limit in bytes; nil if unknown

@@ -143,8 +143,8 @@ func (v revision) putSetting(d *draft, id ID) {
 	if _, included := s.included[id]; included {
 		d.moveAfterIncludes(r.name)
 		switch {
-		case id == Save && len(s.SavePoints()) > 0:
-			d.put(r.name, `save ""`, true) // or the next lines would add to the included ones
+		case id == Save && len(s.SavePoints()) > 0, id.TakesPairs() && s.Text(id) != "":
+			d.put(r.name, r.name+` ""`, true) // or the next lines would add to the included ones
 		case id == ReplicaOf && len(lines) == 0:
 			lines = []fileLine{{text: "no one"}}
 		}

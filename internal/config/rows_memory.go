@@ -2,6 +2,15 @@ package config
 
 import "math"
 
+// evictionPolicies are the names of the values of MaxMemoryPolicy.
+var evictionPolicies = []string{
+	"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random",
+	"noeviction", "volatile-lrm", "allkeys-lrm", "volatile-adaptive", "allkeys-adaptive",
+}
+
+// PolicyName returns the name of a value of MaxMemoryPolicy.
+func PolicyName(policy int64) string { return evictionPolicies[policy] }
+
 // memoryRows are the settings of memory limits, eviction, expiry, defragmentation, compression and the tier.
 var memoryRows = []row{
 	{id: ActiveDefragCycleMax, name: "active-defrag-cycle-max", kind: integer(1, 99), def: "25"},
@@ -31,12 +40,7 @@ var memoryRows = []row{
 	{id: LFULogFactor, name: "lfu-log-factor", kind: integer(0, math.MaxInt32), def: "10"},
 	{id: MaxMemory, name: "maxmemory", kind: memoryKind{size(0, math.MaxUint64)}, def: "0"},
 	{id: MaxMemoryEvictionTenacity, name: "maxmemory-eviction-tenacity", kind: integer(0, 100), def: "10"},
-	{
-		id: MaxMemoryPolicy, name: "maxmemory-policy",
-		kind: enum("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu",
-			"allkeys-random", "noeviction", "volatile-lrm", "allkeys-lrm", "volatile-adaptive", "allkeys-adaptive"),
-		def: "noeviction",
-	},
+	{id: MaxMemoryPolicy, name: "maxmemory-policy", kind: enum(evictionPolicies...), def: "noeviction"},
 	{id: MaxMemorySamples, name: "maxmemory-samples", kind: integer(1, 64), def: "5"},
 	{id: OOMScoreAdj, name: "oom-score-adj", kind: oomScoreAdjModes, def: "no", flags: Local},
 	{

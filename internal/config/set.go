@@ -10,6 +10,9 @@ import (
 type Caller struct {
 	Local   bool // on this machine: by loopback, by a Unix socket, or the server itself
 	Loading bool // the data set is being loaded
+	// Group says that the values come from Preview on a group's leader. Each is whole, and replaces all pairs. They have
+	// been checked together there, and arrive one by one.
+	Group bool
 }
 
 // ErrLoading means that a setting cannot be changed while the data set loads. The client gets the usual LOADING error.
@@ -50,7 +53,7 @@ func (s *Store) Set(pairs []Pair, who Caller) error {
 	if err := u.admit(pairs, who); err != nil {
 		return err
 	}
-	if err := u.parseAll(pairs); err != nil {
+	if err := u.parseAll(pairs, who); err != nil {
 		return err
 	}
 	return u.apply()
@@ -65,7 +68,7 @@ func (s *Store) Preview(pairs []Pair, who Caller) ([]Pair, error) {
 	if err := u.admit(pairs, who); err != nil {
 		return nil, err
 	}
-	if err := u.parseAll(pairs); err != nil {
+	if err := u.parseAll(pairs, who); err != nil {
 		return nil, err
 	}
 	results := make([]Pair, len(u.changes))
@@ -101,7 +104,7 @@ func (u *update) admit(pairs []Pair, who Caller) error {
 
 // parseAll fills in the old and new values. A setting may be named twice, by
 // its name and by its older one: then the second builds upon the first.
-func (u *update) parseAll(pairs []Pair) error {
+func (u *update) parseAll(pairs []Pair, who Caller) error {
 	for i := range u.changes {
 		c := &u.changes[i]
 		c.old = u.store.value(c.id)
@@ -110,13 +113,18 @@ func (u *update) parseAll(pairs []Pair) error {
 				c.old = earlier.new
 			}
 		}
+		in := u.store.machine().input([]string{pairs[i].Value}, c.old)
+		in.whole = who.Group
 		var err error
-		c.new, err = table[c.id].parse(u.store.machine().input([]string{pairs[i].Value}, c.old))
+		c.new, err = table[c.id].parse(in)
 		if err != nil {
 			return &SetError{c.name, err.Error()}
 		}
 	}
-	return nil
+	if who.Group {
+		return nil
+	}
+	return u.checkDatabases()
 }
 
 // apply publishes the changes and runs the hooks. If a hook fails, it rolls everything back.

@@ -50,6 +50,7 @@ type Store struct {
 	hooks       []hook
 	rollingBack bool // see RollingBack
 	rewriters   []rewriter
+	room        func(maxMemory uint64) int64 // see LimitData
 	defaults    [maxSettings]stored
 	given       [maxSettings]bool // settings that were set explicitly
 	warned      [maxSettings]bool // settings whose "no effect" notice was logged

@@ -12,7 +12,7 @@ const maxSettings = 512
 // table holds every row at its ID; the row of ID 0 is empty. [Define] adds the rows of modules.
 var table = buildTable(
 	networkRows, tlsRows, securityRows, memoryRows, encodingRows, persistenceRows, replicationRows, clusterRows,
-	loggingRows, processRows, guardRows, quorumRows,
+	loggingRows, processRows, guardRows, quorumRows, teamRows,
 )
 
 // entry is one name that a setting goes by.

@@ -386,7 +386,8 @@ func (sh *sharing) applySetting(name, value string) {
 		return
 	}
 	old := sh.d.Config.Text(id)
-	switch err := sh.d.Config.Set([]config.Pair{{Name: name, Value: value}}, config.Caller{Local: true}); {
+	group := config.Caller{Local: true, Group: true}
+	switch err := sh.d.Config.Set([]config.Pair{{Name: name, Value: value}}, group); {
 	case err != nil:
 		sh.conflicts.failed[name] = true
 		sh.d.Logf(logs.Warning, "This member cannot apply the group's value of %s: %v", name, err)
