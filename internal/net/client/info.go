@@ -44,6 +44,21 @@ func (i Info) Databases() map[int]int64 {
 	return keys
 }
 
+// Database returns the parts of a database's line in the section Databases, which only Sigrun has.
+func (i Info) Database(db int) Info { return i.Parts("database_" + strconv.Itoa(db)) }
+
+// LimitedDatabases returns [Info.Database] for each database that has its own memory limit.
+func (i Info) LimitedDatabases() map[int]Info {
+	limited := map[int]Info{}
+	for name := range i {
+		db, err := strconv.Atoi(strings.TrimPrefix(name, "database_"))
+		if err == nil && i.Database(db).Int("maxmemory") > 0 {
+			limited[db] = i.Database(db)
+		}
+	}
+	return limited
+}
+
 // Keys returns the number of keys in all databases.
 func (i Info) Keys() (total int64) {
 	for _, n := range i.Databases() {

@@ -64,8 +64,9 @@ type Options struct {
 	GetsLimit     bool // the target will get a maxmemory like the source's anyway
 	InMigration   bool // the target has temporary settings, such as a replicaof that would later replace its data
 	MayLogInAnew  bool // the caller can deal with Difference.NewLogin
+	WholeSource   bool // Keys is the only database of the source, so the source's maxmemory is that database's
 	// Keys are those that move. Unless that is all, other applications use the target. A copy then only adds users
-	// that have a password, and confines them to these keys.
+	// that have a password, and confines them to these keys. A whole database can also get its own memory limit.
 	Keys dataset.Selection
 }
 

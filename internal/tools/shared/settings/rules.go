@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/config"
+	"sigrun/internal/net/client"
 )
 
 // deploymentOnly has patterns for the settings that concern only the machine, its operator, or how servers work
@@ -59,6 +60,10 @@ type pair struct {
 	from, to setting
 }
 
+func (c *comparison) pairOf(name string) pair {
+	return pair{c, name, c.source.settings[name], c.target.settings[name]}
+}
+
 // matters reports whether an application or an operator could notice a difference.
 func (p pair) matters() bool {
 	differs := p.from.value != p.to.value
@@ -67,6 +72,8 @@ func (p pair) matters() bool {
 		return p.risk() != ""
 	case "databases", "maxclients":
 		return p.to.number() < p.from.number()
+	case databaseLimits:
+		return differs || p.Resharded && p.from.value != ""
 	case "maxmemory":
 		return differs || p.Resharded && p.from.number() != 0
 	case "lua-memory-limit": // only a tighter limit, because the default depends on the machine; 0 means none
@@ -117,13 +124,12 @@ func (p pair) risk() Risk {
 	case "min-replicas-max-lag": // 0 turns the limit off
 		isWeaker := p.from.number() != 0 && (p.to.number() == 0 || p.to.number() > p.from.number())
 		return Replication.when(isWeaker && !p.target.InGroup())
-	case "maxmemory": // a cache without a limit grows until its machine is full
-		isCache := p.source.settings["maxmemory-policy"].value != "noeviction"
-		return Eviction.when(isCache && p.from.number() > 0 && p.to.number() == 0 && !p.GetsLimit)
-	case "maxmemory-policy": // where one evicts a key, the other refuses a write
-		fromKeys, _, _ := strings.Cut(p.from.value, "-")
-		isLimited := p.source.settings["maxmemory"].number()+p.target.settings["maxmemory"].number() > 0
-		return Eviction.when(isLimited && !strings.HasPrefix(p.to.value, fromKeys))
+	case "maxmemory":
+		return Eviction.when(p.source.sharedLimit().growsUnder(p.target.sharedLimit()) && !p.GetsLimit)
+	case "maxmemory-policy":
+		return Eviction.when(p.source.sharedLimit().evictsUnlike(p.target.sharedLimit()))
+	case databaseLimits, databasePolicies:
+		return p.riskToDatabases()
 	case "protected-mode", "tls-auth-clients":
 		return Access.when(falls("no", "private", "optional", "yes"))
 	case "enable-debug-command", "enable-module-command", "enable-protected-configs", "lua-enable-insecure-api":
@@ -166,16 +172,30 @@ func (p pair) byHand() string {
 		return "The target has too few replicas for that, and would refuse writes."
 	case strings.HasPrefix(p.name, "min-replicas-") && p.target.isFenced:
 		return "A migration uses the setting to keep writes off the target."
+	case strings.HasPrefix(p.name, "user-") && p.isShared():
+		return "Other applications may have a user of the same name there."
+	case p.name == databaseLimits || p.name == databasePolicies:
+		return p.whyLimitMeansOther()
 	case p.name != "maxmemory":
 		return remarks[p.name]
-	case p.Resharded:
-		return "The limit is per primary, and the number of primaries changes."
-	case p.source.info.TierCapacity() > 0 || target.TierCapacity() > 0:
-		return "The limit does not count the values in a tier."
+	case p.whyLimitMeansOther(p.source.info, target) != "":
+		return p.whyLimitMeansOther(p.source.info, target)
 	case wanted == 0 || wanted > target.Int("total_system_memory"):
 		return "The target's machine may need its limit."
 	case wanted < target.Int("used_memory"):
 		return "The target already uses more than the source's limit."
+	}
+	return ""
+}
+
+// whyLimitMeansOther says why the same memory limit would hold another amount of data on the target, or returns "".
+// It considers the tiers of the servers with these INFOs.
+func (c *comparison) whyLimitMeansOther(infos ...client.Info) string {
+	switch {
+	case c.Resharded:
+		return "The limit is per primary, and the number of primaries changes."
+	case slices.ContainsFunc(infos, func(info client.Info) bool { return info.TierCapacity() > 0 }):
+		return "The limit does not count the values in a tier."
 	}
 	return ""
 }

@@ -24,10 +24,11 @@ func (c *comparison) settings() {
 	}
 
 	var unknown []string
+	covered := c.database()
 	for _, name := range slices.Sorted(maps.Keys(c.source.settings)) {
 		id, known := config.Lookup(name)
 		switch {
-		case ignored(name):
+		case ignored(name), slices.Contains(covered, name):
 		case known:
 			c.knownSetting(id)
 		case !c.target.settings[name].shown():
@@ -45,7 +46,10 @@ func (c *comparison) settings() {
 // knownSetting compares a setting of Sigrun's table.
 func (c *comparison) knownSetting(id config.ID) {
 	name := id.Name()
-	p := pair{c, name, c.source.settings[name], c.target.settings[name]}
+	p := c.pairOf(name)
+	if id.TakesPairs() && c.isShared() { // the other pairs are those of other applications
+		p.to = p.to.only(p.from)
+	}
 	if c.target.info.IsSigrun() && !id.Effective() {
 		if p.from.value != id.Default() {
 			c.setting(name, "", fmt.Sprintf("%s is %q on the source. The target ignores it.", name, p.from.value))
@@ -74,7 +78,7 @@ func (c *comparison) knownSetting(id config.ID) {
 	case flags&config.Local != 0 && c.target.InGroup():
 		c.setting(name, risk, text+" Set it on each member of the group.")
 	default:
-		c.setting(name, risk, text, slices.Concat(p.to.setter, []string{p.from.value}))
+		c.setting(name, risk, text, p.copyCommand(id))
 	}
 }
 
