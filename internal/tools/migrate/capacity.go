@@ -73,13 +73,13 @@ func (j *job) roomToGoOn(ctx context.Context) (free int64, err error) {
 	return free / 2 / int64(len(j.target.primaries)), nil
 }
 
-// shortage says why a primary of the target cannot go on with so many bytes of data, or returns "". It needs the room
-// from roomToGoOn, but never more than a tenth of its limit.
-func (j *job) shortage(to client.Info, data, room int64) string {
-	limit := cmp.Or(to.Int("maxmemory"), to.Int("total_system_memory"))
-	advice := "Raise its maxmemory"
+// shortage says why a pool on the primary with the INFO to cannot go on with what it uses, or returns "". It needs the
+// room from roomToGoOn, but never more than a tenth of its limit.
+func (j *job) shortage(to client.Info, p pool, room int64) string {
+	limit := cmp.Or(p.limit, to.Int("total_system_memory"))
+	advice := "Raise its " + p.setting
 	room = min(room, limit/10)
-	isCache := strings.HasPrefix(to["maxmemory_policy"], "allkeys") && j.options.Selection.IsAll()
+	isCache := strings.HasPrefix(p.policy, "allkeys") && !p.isShared
 	switch isFull := isCache || room < limit/100; {
 	case isFull && j.isGoingBack():
 		room = -limit / 4
@@ -92,12 +92,12 @@ func (j *job) shortage(to client.Info, data, room int64) string {
 	if j.limitsTarget() {
 		advice += ", or pass --no-way-back, so that it may compress values and use its tier"
 	} else {
-		limit += to.TierCapacity()
+		limit += p.tier
 	}
-	if data+room <= limit {
+	if p.used+room <= limit {
 		return ""
 	}
-	return fmt.Sprintf("about %s to go on, and has %s. %s.", megabytes(data+room), megabytes(limit), advice)
+	return fmt.Sprintf("about %s to go on, and has %s. %s.", megabytes(p.used+room), megabytes(limit), advice)
 }
 
 // memory compares the share of the data that each primary of the target would get with its limit. The estimate leaves
@@ -105,27 +105,45 @@ func (j *job) shortage(to client.Info, data, room int64) string {
 func (c *checker) memory(ctx context.Context) error {
 	room, err := c.roomToGoOn(ctx)
 	for _, to := range c.target.primaries {
-		info, data := maps.Clone(to.info), to.info.Int("used_memory_startup")
-		if c.setUps.copy(func(d settings.Difference) bool { return d.Name == "maxmemory" }) {
-			info["maxmemory"] = c.source.primaries[0].info["maxmemory"]
-		}
-		if !c.options.Selection.IsAll() { // the other keys stay, and must not be evicted
-			data = dataMemory(info) + info.ColdBytes()
-		}
-		for _, survey := range c.surveys {
-			data += c.shareOf(survey, to)
-		}
-		if info.Follows(c.source.primaries[0].info) { // it has the data already
-			data = dataMemory(info) + info.ColdBytes()
+		info, p := to.info, c.futurePool(to)
+		if !info.Follows(c.source.primaries[0].info) { // or it has the data already
+			for _, survey := range c.surveys {
+				p.used += c.shareOf(survey, to)
+			}
 		}
 		hidesSize := c.source.any(func(s *serverFacts) bool { return s.info["used_memory"] == "" })
-		if info["maxmemory"] == "" || hidesSize && info["maxmemory"] != "0" {
+		if info["maxmemory"] == "" || hidesSize && p.limit != 0 {
 			c.gaps[memoryGap] = "A server hides its memory, so check yourself that the data fits."
-		} else if text := c.shortage(info, data, room); text != "" && c.Source.Keys > 0 {
-			c.gaps[memoryGap] = "The data may not fit: " + to.Addr + " would need " + text
+		} else if text := c.shortage(info, p, room); text != "" && c.Source.Keys > 0 {
+			c.gaps[memoryGap] = "The data may not fit: " + p.name + " would need " + text
 		}
 	}
 	return err
+}
+
+// futurePool returns the pool for the keys as it will be when the copy begins.
+func (c *checker) futurePool(to *server) pool {
+	keys, from := c.options.Selection, c.source.primaries[0].info
+	p := poolFor(keys, to.Addr, to.info)
+	copies := func(name string) bool {
+		return c.setUps.copy(func(d settings.Difference) bool { return d.Name == name })
+	}
+	switch {
+	case copies("maxmemory"):
+		p.limit = from.Int("maxmemory")
+	case copies(settings.LimitName(keys.TargetDB)):
+		source := poolFor(keys.Reversed(), "", from)
+		p = ownPool(keys, to.Addr, to.info, keys.TargetDB, source.limit)
+		p.policy = source.policy
+	}
+	switch {
+	case p.isShared, to.info.Follows(from): // the other keys stay, and must not be evicted
+	case keys.OneDB:
+		p.used = 0
+	default:
+		p.used = to.info.Int("used_memory_startup")
+	}
+	return p
 }
 
 // measureRoom adds a gap if a primary of the target, which has the data, would soon refuse writes or evict keys.
@@ -137,8 +155,15 @@ func (j *job) measureRoom(ctx context.Context, gaps verify.Gaps) error {
 			return err
 		}
 		info["maxmemory"] = cmp.Or(to.changes.found["maxmemory"], info["maxmemory"]) // prepareTarget may have raised it
-		if text := j.shortage(info, dataMemory(info)+info.ColdBytes(), room); text != "" {
-			gaps[roomGap] = to.Addr + " needs " + text
+		keys := j.options.Selection
+		pools := []pool{poolFor(keys, to.Addr, info)}
+		if !keys.OneDB {
+			pools = slices.AppendSeq(pools, maps.Values(ownPools(keys, to.Addr, info)))
+		}
+		for _, p := range pools {
+			if text := j.shortage(info, p, room); text != "" {
+				addTo(gaps, roomGap, p.name+" needs "+text)
+			}
 		}
 	}
 	return nil

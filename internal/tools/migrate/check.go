@@ -49,6 +49,10 @@ func check(ctx context.Context, j *job) (*Report, error) {
 	c := &checker{job: j, gaps: verify.Gaps{}}
 	c.Types = map[string]int{}
 	c.method()
+	c.findOtherDatabases(c.gaps)
+	if err := c.findTargetWriters(ctx, c.gaps); err != nil {
+		return nil, err
+	}
 	steps := []func(context.Context) error{c.commands, c.surveyKeys, c.summarize, c.setUp, c.memory, c.clocks}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -234,7 +238,7 @@ func (c *checker) selection() {
 		c.gaps["definitions"] = fmt.Sprintf("Only the keys %v are copied. Create the function libraries and search "+
 			"indexes that they need on the target yourself.", s)
 	}
-	if c.target.any(isRetired) {
+	if c.target.any(isRetired) && !c.undoesMove() {
 		c.gaps["way-back"] = "The target keeps its data for a rollback, and would take writes to all of it again. " +
 			"Choose another target."
 	}

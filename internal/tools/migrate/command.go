@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -31,7 +32,8 @@ const sidesHelp = `
 
 SOURCE and TARGET are redis://[user:password@]host[:port][/db], or rediss://... for TLS.
 Each is a single server, a Sentinel, any node of a cluster, or any member of a quorum group.
-If either URL names a database, only that one is included, and a URL without one means database 0.`
+If only TARGET names a database, all of SOURCE belongs in that one, and the rest of TARGET is left alone.
+If SOURCE names a database, only that one is included, and a TARGET without one means database 0.`
 
 var moveHelp = cmdline.Help{
 	Use:   "migrate SOURCE TARGET [OPTION]...",
@@ -41,6 +43,7 @@ If the target would protect the data less than the source, or lack room, that is
 To roll back, run the same command with the sides swapped. With --check and one FILE, it checks a config file.`,
 	Examples: `sigrun migrate --check redis://old:6379 redis://new:6379
 sigrun migrate redis://old:6379 redis://new:6379 --copy-users --copy-settings
+sigrun migrate redis://old:6379 redis://shared:6379/3 --copy-settings
 sigrun migrate redis://sentinel:26379 redis://member:6379 --source-sentinel mymaster`,
 	Statuses: statusesHelp,
 }
@@ -113,6 +116,7 @@ func (c *commandLine) resolve(urls []string) error {
 	err := cmp.Or(c.resolveSide(&c.Source, &c.source, urls[0]), c.resolveSide(&c.Target, &c.target, urls[1]))
 	c.Selection.OneDB = c.source.NamesDatabase || c.target.NamesDatabase
 	c.Selection.SourceDB, c.Selection.TargetDB = c.source.DB, c.target.DB
+	c.WholeSource = c.target.NamesDatabase && !c.source.NamesDatabase && len(c.Selection.Match) == 0
 	c.Out = c.env.Out
 	return err
 }
@@ -150,7 +154,7 @@ var gapNames = []string{
 	sentinelNameGap, sentinelPasswordGap, verify.FunctionsGap, definitions.Details,
 	string(settings.Access), string(settings.Persistence), string(settings.Replication), string(settings.Eviction),
 	string(settings.Unknown), restartGap, lateGap, lossGap, "unrecorded", "writable",
-	"writers", "busy-keys", changedGap, settingsGap,
+	"writers", "busy-keys", changedGap, settingsGap, otherDatabasesGap, targetWritersGap,
 }
 
 // defineComparing adds the options that a move shares with verify.
@@ -175,7 +179,8 @@ func (c *commandLine) defineMove(cmd *cobra.Command) {
 	set.BoolVar(&c.CheckOnly, "check", false, "only report what a move would do and lose; change nothing")
 	set.BoolVar(&c.CopyUsers, "copy-users", false, "give the target the source's users and passwords")
 	set.BoolVar(&c.CopySettings, "copy-settings", false,
-		"give the target the source's persistence and eviction, and the settings that applications notice")
+		"give the target the source's persistence and eviction, and the settings that applications notice; "+
+			"give a single database only the memory limit and policy")
 	set.BoolVar(&c.noCutOver, "no-cut-over", false, "copy and compare, but keep the source as the primary")
 	set.BoolVar(&c.yes, "yes", false, "cut over without asking")
 	set.BoolVar(&c.Replace, "replace", false, "overwrite a target that has data")
@@ -207,6 +212,8 @@ func (c *commandLine) confirm() <-chan bool {
 	where := "write to "
 	if c.Target.Sentinel != "" {
 		where = "ask the Sentinel "
+	} else if c.Selection.OneDB {
+		where += fmt.Sprintf("database %d of ", c.Selection.TargetDB)
 	}
 	return c.env.Confirm("Cut over now? Applications must then " + where + c.Target.Addr + ".")
 }

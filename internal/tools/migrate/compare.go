@@ -35,6 +35,7 @@ func Verify(ctx context.Context, o Options) error {
 		return err
 	}
 	result := c.total()
+	j.findOtherDatabases(result.Gaps)
 	for _, p := range j.source.primaries {
 		modules, err := listModules(ctx, p.Conn)
 		if err != nil {
@@ -49,7 +50,7 @@ func Verify(ctx context.Context, o Options) error {
 		return ErrBusy
 	}
 	if result.Keys() == 0 && !o.Selection.IsAll() {
-		return remote.Markf(ErrIncomplete, "neither side has keys %v", o.Selection)
+		return remote.Markf(ErrIncomplete, "neither side has keys %v", j.options.Selection)
 	}
 	j.say(Done, "No differences. %s Source: %s. Target: %s.%s",
 		j.describeResult(result), j.source.scope(), j.target.scope(), j.describeAccepted())

@@ -241,9 +241,12 @@ func (c *liveCopy) recheck(ctx context.Context) error {
 		return err
 	}
 	gaps := verify.Gaps{}
+	c.findOtherDatabases(gaps)
 	for i, p := range c.target.found.Primaries { // the keys may be the copy's, or those of other applications
-		if evicted := p.Info.Int("evicted_keys") - c.target.primaries[i].info.Int("evicted_keys"); evicted > 0 {
-			gaps["evictions"] = fmt.Sprintf("%s has evicted %d keys. Raise its maxmemory.", p.Addr, evicted)
+		keys := c.options.Selection
+		before, now := poolFor(keys, p.Addr, c.target.primaries[i].info), poolFor(keys, p.Addr, p.Info)
+		if evicted := now.evicted - before.evicted; evicted > 0 {
+			gaps["evictions"] = fmt.Sprintf("%s has evicted %d keys. Raise its %s.", now.name, evicted, now.setting)
 		}
 	}
 	return c.reportGaps(Copying, gaps)

@@ -25,7 +25,7 @@ const (
 // drain closes the connections of the source's clients, for at most Options.Drain. It only warns about failures: a
 // client that stays either cannot write, or is found by the writerWatch.
 func (j *job) drain(ctx context.Context) {
-	if !j.options.Selection.IsAll() { // other applications still use the source
+	if !j.takesWholeSource() { // other applications still use the source
 		return
 	}
 	deadline := clock.Real.Mono().Add(j.options.Drain)

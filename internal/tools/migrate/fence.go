@@ -45,10 +45,10 @@ func (s *serverFacts) howToOpen() string {
 	return text
 }
 
-// canFence reports whether the cutover can stop the writes to the source. With a selection, other applications go on
-// writing there.
+// canFence reports whether the cutover can stop the writes to the source. Other applications may have to go on writing
+// there.
 func (j *job) canFence() bool {
-	return j.options.Selection.IsAll() && !j.source.any(func(s *serverFacts) bool { return !s.canFence() })
+	return j.takesWholeSource() && !j.source.any(func(s *serverFacts) bool { return !s.canFence() })
 }
 
 // stopsWrites reports whether the source refuses writes after the cutover.
@@ -186,7 +186,7 @@ func (c *checker) cutOver() {
 	const cannotFence = "This tool cannot stop writes to %s. " +
 		"Pass --writers-stopped, and stop them yourself before you confirm the cutover."
 	what := "the source"
-	if !c.options.Selection.IsAll() {
+	if !c.takesWholeSource() {
 		what = "only the selected keys"
 	}
 	if c.options.Confirm == nil { // this run ends before the cutover

@@ -40,7 +40,9 @@ func newJob(o Options) *job {
 func (j *job) sides() []*side { return []*side{j.source, j.target} }
 
 // find finds the primaries of both sides.
-func (j *job) find(ctx context.Context) error { return inTurn(ctx, j.source.find, j.target.find) }
+func (j *job) find(ctx context.Context) error {
+	return inTurn(ctx, j.source.find, j.target.find, j.chooseDatabase)
+}
 
 // close closes all connections, which a server might do anyway while they idle. The next command opens a new one.
 func (j *job) close() {

@@ -249,7 +249,9 @@ func (j *job) finish(ctx context.Context, whenSaved func()) error {
 	return nil
 }
 
-func (j *job) howToSwitch() string {
+func (j *job) howToSwitch() string { return j.whereToConnect() + j.howToSelect() }
+
+func (j *job) whereToConnect() string {
 	switch {
 	case j.target.Sentinel != "":
 		return "Point your applications to that Sentinel and its peers now, with the login that those want, if any."
@@ -264,7 +266,7 @@ func (j *job) howToSwitch() string {
 func (j *job) describeFuture(ctx context.Context, report *Report) (text string) {
 	src := j.source.name()
 	switch {
-	case !j.options.Selection.IsAll():
+	case !j.takesWholeSource():
 		text = src + " still has the keys, and still accepts writes to them."
 	case j.swaps:
 		text = fmt.Sprintf("%s is its replica, and keeps the new primary's login in %s.", src, loginNames)
@@ -273,6 +275,10 @@ func (j *job) describeFuture(ctx context.Context, report *Report) (text string) 
 			"To lift it without one, send each of its servers %s.", src, j.source.primaries[0].howToOpen())
 	default:
 		text = src + " still accepts writes, so keep its writers stopped."
+	}
+	if j.options.WholeSource {
+		text += fmt.Sprintf("\nTo roll back while the data still fits, swap the URLs, end them with /%d and /%d, "+
+			"and pass --writers-stopped.", j.options.Selection.TargetDB, j.options.Selection.SourceDB)
 	}
 	if !report.WayBack {
 		return text

@@ -28,6 +28,8 @@ func (s Side) hostPort() (host, port string) {
 type Options struct {
 	Source, Target Side
 	Selection      dataset.Selection
+	// WholeSource says that the one selected database stands for the whole source. The run finds its number.
+	WholeSource bool
 
 	Sample   int           // compare about this many keys; 0 for all
 	Timeout  time.Duration // how long a server may be silent or make no progress; positive

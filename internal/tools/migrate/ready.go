@@ -22,7 +22,8 @@ func (j *job) prepareCutOver(ctx context.Context) error {
 	if _, err := j.missingCommands(ctx, gaps); err != nil {
 		return err
 	}
-	if err := cmp.Or(j.measureRoom(ctx, gaps), j.findChangedSetUp(ctx, gaps)); err != nil {
+	err := cmp.Or(j.measureRoom(ctx, gaps), j.findChangedSetUp(ctx, gaps), j.findTargetWriters(ctx, gaps))
+	if err != nil {
 		return err
 	}
 	for _, p := range j.target.primaries {

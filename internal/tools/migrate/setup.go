@@ -72,6 +72,7 @@ func (j *job) compareSetUps(ctx context.Context, gaps verify.Gaps) (all setUps, 
 	options := settings.Options{
 		Resharded: len(j.source.primaries) != len(j.target.primaries), Keys: j.options.Selection,
 		SourceFollows: j.chooseMethod() == byReplication, GetsLimit: j.limitsTarget(), MayLogInAnew: true,
+		WholeSource: j.options.WholeSource,
 	}
 	for i, endpoint := range j.targetServers() {
 		s, isPrimary := setUp{Conn: j.target.To(endpoint)}, i < len(j.target.primaries)

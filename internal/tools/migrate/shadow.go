@@ -17,6 +17,6 @@ func Shadow(ctx context.Context, o Options, sampling shadow.Options) (*shadow.Re
 		return nil, err
 	}
 	sampling.Old, sampling.New = j.source.found.Primaries, j.target.found.Primaries
-	sampling.NewIsCluster, sampling.Selection = j.target.found.IsCluster(), o.Selection
+	sampling.NewIsCluster, sampling.Selection = j.target.found.IsCluster(), j.options.Selection
 	return shadow.Run(ctx, sampling)
 }

@@ -16,6 +16,7 @@ type streamProof struct {
 	*liveCopy
 	comparison *comparison
 	guards     map[string]*writeGuard // by the address of a primary of the target; none with a selection
+	wipes      map[string]int64       // with a selection, the count before the last comparison instead
 }
 
 // errCompareAgain interrupts the copy, because the last comparison proves nothing any more.
@@ -25,6 +26,10 @@ var errCompareAgain = errors.New("the keys must be compared again")
 // have written.
 func (s *streamProof) prepare(ctx context.Context) error {
 	if !s.options.Selection.IsAll() { // other applications may use the target
+		s.wipes = map[string]int64{}
+		for _, p := range s.target.primaries {
+			s.wipes[p.Addr] = wipes(p.info)
+		}
 		return nil
 	}
 	guards := map[string]*writeGuard{}
@@ -59,7 +64,11 @@ func (s *streamProof) refuseForeignWrite(p *server, info client.Info) error {
 // check fails if anything but the copier can have changed the target.
 func (s *streamProof) check(ctx context.Context) error {
 	for i, p := range s.target.primaries {
-		if guard, info := s.guards[p.Addr], s.target.found.Primaries[i].Info; guard != nil {
+		info := s.target.found.Primaries[i].Info
+		if before, isCounted := s.wipes[p.Addr]; isCounted && wipes(info) != before {
+			return fmt.Errorf("%w, because a client may have sent FLUSHALL or SWAPDB to %s", errCompareAgain, p.Addr)
+		}
+		if guard := s.guards[p.Addr]; guard != nil {
 			if !guard.canTell(info) {
 				return fmt.Errorf("%w, because the statistics of %s no longer show who writes", errCompareAgain, p.Addr)
 			}

@@ -31,7 +31,7 @@ func watchWriters(ctx context.Context, c *liveCopy) (*writerWatch, error) {
 	}
 	c.copier.Watch()
 	for _, p := range c.source.primaries {
-		if c.scans && c.options.Selection.IsAll() {
+		if c.scans && c.takesWholeSource() {
 			info, err := p.Info(ctx, "everything")
 			if err != nil {
 				return nil, err
