@@ -205,7 +205,7 @@ func (c *checker) modules(from, to *server) {
 
 // definitions checks function libraries and search.
 func (c *checker) definitions(from, to *server) {
-	if !c.options.Selection.IsAll() {
+	if !c.takesWholeSource() {
 		return
 	}
 	c.definitionsOf("source", from.serverFacts)

@@ -234,7 +234,7 @@ func (c *checker) selection() {
 	if c.Source.Keys == 0 {
 		c.refuse("The source has no keys %v.", s)
 	}
-	if c.Source.Libraries+c.Source.Search > 0 {
+	if c.Source.Libraries+c.Source.Search > 0 && !c.options.WholeSource {
 		c.gaps["definitions"] = fmt.Sprintf("Only the keys %v are copied. Create the function libraries and search "+
 			"indexes that they need on the target yourself.", s)
 	}
@@ -251,6 +251,9 @@ const fewKeys = 100
 // source, even --replace is not enough.
 func (c *checker) targetData() {
 	hasDefinitions := c.Target.Libraries+c.Target.Search > 0 && c.options.Selection.IsAll()
+	if move := c.indexMove(); move != nil {
+		hasDefinitions = c.target.any(func(s *serverFacts) bool { return len(move.Target(s.outline).Objects) > 0 })
+	}
 	isLoading := c.target.any(func(s *serverFacts) bool { return s.info["loading"] == "1" })
 	if c.Target.Keys == 0 && !hasDefinitions && !isLoading {
 		return

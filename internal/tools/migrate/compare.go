@@ -170,6 +170,9 @@ func (j *job) compare(ctx context.Context, pairs []pair) (*comparison, error) {
 		if err == nil {
 			err = p.CompareDefinitions(ctx, c.results[i])
 		}
+		if err == nil && j.options.WholeSource {
+			err = findMissingFunctions(ctx, p.Source, p.Target, c.results[i].Gaps)
+		}
 	}
 	return c, err
 }

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,7 +130,7 @@ func (c *liveCopy) awaitSnapshots(ctx context.Context) error {
 // prepareServers changes the settings that the copy needs. They are restored at the end of the run.
 func (c *liveCopy) prepareServers(ctx context.Context) error {
 	for _, p := range c.source.primaries {
-		p.search.Thorough = p.noPsync == nil && c.options.Selection.IsAll()
+		p.search.Thorough = p.noPsync == nil && c.takesWholeSource()
 		if err := c.prepareSource(ctx, p); err != nil && !remote.Refused(err) { // the copy works without
 			return err
 		}
@@ -323,17 +322,20 @@ func (c *liveCopy) complete(ctx context.Context, copyRest task, standbys []clien
 // copyDefinitions gives each primary of the target the function libraries and search definitions of the source. It
 // reports the gaps, and returns how many indexes and dictionaries it has changed.
 func (c *liveCopy) copyDefinitions(ctx context.Context, step Step) (changed int, err error) {
-	if !c.options.Selection.IsAll() {
+	if !c.takesWholeSource() {
 		return 0, nil
 	}
 	gaps := verify.Gaps{}
+	functions := copyFunctions
+	if c.options.WholeSource {
+		functions = findMissingFunctions
+	}
 	from := c.source.primaries[0] // all must have the same, which the comparison checks
 	for _, to := range c.target.primaries {
-		if err := copyFunctions(ctx, from.Conn, to.Conn, gaps); err != nil {
+		if err := functions(ctx, from.Conn, to.Conn, gaps); err != nil {
 			return 0, err
 		}
-		p := verify.Pair{SourceSearch: from.search, TargetSearch: to.search, Accepts: c.options.accepts}
-		comparison, err := p.CompareSearch(ctx)
+		comparison, err := c.indexMove().Compare(ctx, from.search, to.search, c.options.accepts)
 		if err != nil {
 			return 0, err
 		}
@@ -349,23 +351,4 @@ func (c *liveCopy) copyDefinitions(ctx context.Context, step Step) (changed int,
 		c.say(step, "Copied %d search indexes and dictionaries.", changed)
 	}
 	return changed, c.reportGaps(step, gaps)
-}
-
-// copyFunctions replaces the target's function libraries if they differ. A refusal becomes a gap.
-func copyFunctions(ctx context.Context, source, target *remote.Conn, gaps verify.Gaps) error {
-	wanted, sourceErr := source.Libraries(ctx)
-	present, targetErr := target.Libraries(ctx)
-	err := cmp.Or(sourceErr, targetErr)
-	if err == nil && !maps.Equal(wanted, present) {
-		commands := []remote.Command{{"FUNCTION", "FLUSH"}} // so that none stays which the source lacks
-		for _, name := range slices.Sorted(maps.Keys(wanted)) {
-			commands = append(commands, remote.Command{"FUNCTION", "LOAD", wanted[name]})
-		}
-		_, err = target.DoAll(ctx, commands...)
-	}
-	if remote.Refused(err) && !remote.MayBeFailover(err) {
-		gaps.AddFunctions(err)
-		return nil
-	}
-	return err
 }

@@ -66,7 +66,7 @@ func (j *job) pairs() (pairs []pair) {
 			}
 			p := verify.Pair{
 				Source: from.Conn, Target: to.Conn, SourceSearch: from.search, TargetSearch: to.search,
-				Accepts: j.options.accepts, Selection: j.options.Selection,
+				Accepts: j.options.accepts, Selection: j.options.Selection, Indexes: j.indexMove(),
 			}
 			if from.info.InCluster() || to.info.InCluster() {
 				p.Slots = from.slots.Intersect(to.slots)

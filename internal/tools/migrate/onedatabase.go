@@ -7,13 +7,15 @@ import (
 	"slices"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/definitions"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/verify"
 )
 
 // A whole source can move into one database of a target that other applications use. The source is then treated as in
 // any other move: it is fenced and drained. The target is treated as in a move of some keys, which changes nothing
-// there but those keys. So the rules for the source ask takesWholeSource, and those for the target Selection.IsAll.
+// there but those keys and their search indexes. So the rules for the source ask takesWholeSource, and those for the
+// target ask Selection.IsAll.
 
 // takesWholeSource reports whether no application stays on the source.
 func (j *job) takesWholeSource() bool { return j.options.Selection.IsAll() || j.options.WholeSource }
@@ -33,6 +35,14 @@ func (j *job) chooseDatabase(context.Context) error {
 		j.options.Selection.SourceDB = used[0]
 	}
 	return nil
+}
+
+// indexMove returns where the search indexes of a whole source go, or nil unless it moves into one database.
+func (j *job) indexMove() *definitions.Move {
+	if !j.options.WholeSource {
+		return nil
+	}
+	return &definitions.Move{From: j.options.Selection.SourceDB, To: j.options.Selection.TargetDB}
 }
 
 // The names of gaps.

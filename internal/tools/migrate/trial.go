@@ -55,10 +55,13 @@ func (c *checker) tryPair(ctx context.Context, p pair) error {
 			c.refuse("The copy would fail: %v.", trial.Unsupported[kind])
 		}
 	}
-	if !c.options.Selection.IsAll() {
-		return nil
+	switch {
+	case c.options.WholeSource:
+		return findMissingFunctions(ctx, p.Source, p.Target, c.gaps)
+	case c.options.Selection.IsAll():
+		return c.tryLibraries(ctx, p.Source, trial)
 	}
-	return c.tryLibraries(ctx, p.Source, trial)
+	return nil
 }
 
 // tryKeys tries all keys if the user asks for a check, or the target has data to lose. Otherwise the copy itself is the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"sigrun/internal/tools/migrate"
 	"sigrun/test/harness"
 )
 
@@ -57,15 +58,16 @@ func TestInteropWholeServerIntoADatabaseAndBack(t *testing.T) {
 		FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function() return 'ours' end)"`)
 
 	contains(t, run(2, "%s %s/3 --yes", from.Addr, to.Addr),
-		"gives only that database the source's limit and policy", "pass --copy-settings", `--accept "definitions"`)
-	const options = "--yes --copy-settings --copy-users --accept definitions"
+		"gives only that database the source's limit and policy", "pass --copy-settings")
+	contains(t, run(2, "%s %s/3 --yes --copy-settings", from.Addr, to.Addr), `libraries ["lib"]`, "nothing was changed")
+	const options = "--yes --copy-settings --copy-users --accept functions"
 	contains(t, run(0, "%s %s/3 "+options, from.Addr, to.Addr),
 		"Copied the memory limit of database 3", "Compared 1 keys in database 2", "must SELECT 3", "with /3 and /2")
 	from.Expect("-NOREPLICAS", "SET", "k", "late")
 	requireText(t, to, "SELECT 3; GET k", "ours")
 	contains(t, fmt.Sprint(do(t, to, "CONFIG GET database-maxmemory database-maxmemory-policy")),
 		"3 52428800", "3 allkeys-lru")
-	run(0, "verify %s %s/3", from.Addr, to.Addr)
+	contains(t, run(3, "verify %s %s/3", from.Addr, to.Addr), "1 keys equal, 0 different", `libraries ["lib"]`)
 	contains(t, run(0, "%s %s/3 "+options, from.Addr, to.Addr), "Nothing to do")
 
 	do(t, to, "SELECT 3; SET k newer")
@@ -97,6 +99,31 @@ func TestInteropStreamReachesOnlyItsDatabase(t *testing.T) {
 	requireText(t, to, "SELECT 3; GET k", "ours")
 	requireText(t, to, "SELECT 3; DBSIZE", "2")
 	requireUntouched()
+}
+
+func TestIndexesMoveIntoTheDatabase(t *testing.T) {
+	t.Parallel()
+	from, to := stack(t), sigrun(t)
+	define(t, from)
+	do(t, to, `FT.CREATE people SCHEMA theirs TAG; FT.ALIASADD folks people; FT.DICTADD slang theirs;
+		SELECT 3; FT.CREATE stale SCHEMA a TEXT`)
+	m := intoDatabase(t, from, to)
+	m.fails(t, "not empty")
+	m.Replace = true
+	m.fails(t, `--accept "dictionary:slang"`)
+	m.Accept = append(m.Accept, "dictionary:slang")
+	m.succeeds(t)
+
+	harness.Await(t, "the document", func() bool {
+		return do(t, to, "SELECT 3; FT.SEARCH folks @n:mayer").Elems[0].Int() == 1
+	})
+	contains(t, do(t, to, "FT.INFO folks").String(), "theirs")
+	if words := do(t, to, "FT.DICTDUMP slang").Elems; len(words) != 1 {
+		t.Errorf("the neighbour's dictionary has %v", words)
+	}
+	m.verifies(t, nil)
+	do(t, to, "SELECT 3; FT.DROPINDEX docs")
+	m.verifies(t, migrate.ErrDifferent)
 }
 
 func TestDatabasesOfTheSourceAreNotMerged(t *testing.T) {

@@ -18,11 +18,17 @@ type Comparison struct {
 	Gaps map[string]string
 
 	source, target *Set
+	move           *Move
 }
 
 // Compare reads the definitions of both servers. It leaves out the objects whose names are ignored.
 func Compare(ctx context.Context, source, target *Reader, ignored func(name string) bool) (*Comparison, error) {
-	c := &Comparison{Differences: map[string]string{}, Gaps: map[string]string{}}
+	return (*Move)(nil).Compare(ctx, source, target, ignored)
+}
+
+// Compare is the function Compare for the indexes that move.
+func (m *Move) Compare(ctx context.Context, source, target *Reader, ignored func(string) bool) (*Comparison, error) {
+	c := &Comparison{Differences: map[string]string{}, Gaps: map[string]string{}, move: m}
 	if err := c.read(ctx, source, target, (*Reader).Read); err != nil {
 		return nil, err
 	}
@@ -31,7 +37,7 @@ func Compare(ctx context.Context, source, target *Reader, ignored func(name stri
 	thorough := source.Thorough && target.Thorough
 	if !thorough && len(c.source.Objects) != len(c.target.Objects) {
 		source.Thorough, target.Thorough = true, true
-		return Compare(ctx, source, target, ignored)
+		return m.Compare(ctx, source, target, ignored)
 	}
 
 	// An outline compares only with an outline.
@@ -67,6 +73,7 @@ func (c *Comparison) read(ctx context.Context, source, target *Reader, read read
 	if c.target, err = read(target, ctx); err != nil {
 		return err
 	}
+	c.source, c.target = c.move.Source(c.source), c.move.Target(c.target)
 	maps.Copy(c.Gaps, c.target.Gaps)
 	maps.Copy(c.Gaps, c.source.Gaps)
 	return nil

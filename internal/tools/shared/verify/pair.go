@@ -13,8 +13,9 @@ import (
 
 // Pair is the two servers to compare.
 type Pair struct {
-	// With a Selection, functions and search definitions are not compared.
+	// With a Selection, functions are not compared, and search definitions only with Indexes.
 	dataset.Pair
+	Indexes *definitions.Move
 	// SourceSearch and TargetSearch read the same servers.
 	SourceSearch, TargetSearch *definitions.Reader
 	// Accepts reports whether the user has accepted a gap. Its subject then need not be compared.

@@ -102,6 +102,9 @@ func (p Pair) CompareKeys(ctx context.Context, sample int, progress func(keys in
 
 // CompareDefinitions adds the function libraries and the definitions of search to a result of CompareKeys.
 func (p Pair) CompareDefinitions(ctx context.Context, r *Result) error {
+	if p.Indexes != nil {
+		return p.compareSearch(ctx, r)
+	}
 	if !p.Selection.IsAll() {
 		return nil
 	}
@@ -113,7 +116,7 @@ func (p Pair) CompareDefinitions(ctx context.Context, r *Result) error {
 
 // CompareSearch reads the definitions of search once.
 func (p Pair) CompareSearch(ctx context.Context) (*definitions.Comparison, error) {
-	return definitions.Compare(ctx, p.SourceSearch, p.TargetSearch, p.Accepts)
+	return p.Indexes.Compare(ctx, p.SourceSearch, p.TargetSearch, p.Accepts)
 }
 
 // compareSearch compares the search definitions. It retries after a difference, because a client may be changing them.
