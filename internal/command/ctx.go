@@ -104,6 +104,8 @@ type Caller interface {
 	Replicated() bool
 	// Unlimited reports whether proto-max-bulk-len is lifted for the client's requests.
 	Unlimited() bool
+	// MaxBulk returns the length in bytes to which the client's user may grow a string (user-max-bulk-len).
+	MaxBulk() int
 	// Library returns the first recognized library name that the client announced with CLIENT SETINFO, or "".
 	Library() string
 	// WantsValkeyReplies reports whether the client expects Valkey's modules rather than those of Redis.

@@ -52,6 +52,9 @@ var (
 	// ForOutput holds back any command of a client that has unsent replies while memory is short, until the replies
 	// have left or the shortage ends. The client's input is still read, since it may send a whole pipeline first.
 	ForOutput = define(Reason{Name: "Output"})
+	// ForRate holds back any command of a user who is above user-max-commands-per-second or user-max-bytes-per-second,
+	// until it is the connection's turn. Administrative commands never wait for it.
+	ForRate = define(Reason{Name: "Rate", Parked: true})
 	// ForResult makes a read wait for the result of other work: a search for the backfill of its index, PREFIXES for
 	// its scan, or a query for the replies of other cluster nodes.
 	ForResult = define(Reason{Name: "Result", Blocked: true, Unblockable: true})

@@ -23,9 +23,15 @@ func (c *Ctx) Reserve(size int) error {
 	return CheckRoom(c, size)
 }
 
+const errUserBulk = ReplyError("ERR string exceeds maximum allowed size (user-max-bulk-len)")
+
 // ReserveEdit is Reserve for making the string o, if it exists, n bytes long and changing it in place. A string that
-// somebody has pinned has to be copied for that, unless it is only the replication backlog.
+// somebody has pinned has to be copied for that, unless it is only the replication backlog. It refuses to
+// grow a string beyond the limit of the client's user.
 func (c *Ctx) ReserveEdit(o value.Object, exists bool, n int) error {
+	if c.Caller != nil && n > c.Caller.MaxBulk() && (!exists || n > o.StringLen()) {
+		return errUserBulk
+	}
 	err := c.Reserve(keyspace.EditCost(o, exists, n))
 	if err != nil && exists && keyspace.IsPinned(o) && c.Settings.Unpin != nil {
 		c.Settings.Unpin(o.StringLen())

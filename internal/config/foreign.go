@@ -28,7 +28,7 @@ var relatives = []struct {
 		"backup*", "bitmap-default-roaring", "hash-*-template-*", "off-cpu-tracking", "tls-groups",
 	}},
 	{"Valkey 9.2", []string{
-		"bgsave-default-method", "forkless-*", "maxclients-reserved", "maxmemory-scripts", "priority-*",
+		"bgsave-default-method", "forkless-*", "maxmemory-scripts", "priority-preemptive-*",
 		"repl-compression", "repl-throttling-enabled", "tls-alt-*",
 	}},
 	{"the modules of Redis 8", []string{"bf-*", "cf-*", "search-*", "ts-*", "vset-*"}},

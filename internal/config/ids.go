@@ -17,6 +17,7 @@ const (
 	MaxNewConnectionsPerCycle              // max-new-connections-per-cycle
 	MaxNewTLSConnectionsPerCycle           // max-new-tls-connections-per-cycle
 	MaxClients                             // maxclients
+	MaxClientsReserved                     // maxclients-reserved
 	MaxMemoryClients                       // maxmemory-clients
 	MinIOThreadsAvoidCopyReply             // min-io-threads-avoid-copy-reply
 	MinStringSizeAvoidCopyReply            // min-string-size-avoid-copy-reply
@@ -24,6 +25,7 @@ const (
 	MPTCP                                  // mptcp
 	Port                                   // port
 	PrefetchBatchMaxSize                   // prefetch-batch-max-size
+	PrioritySubnets                        // priority-subnets
 	ProtectedMode                          // protected-mode
 	ProtoMaxBulkLen                        // proto-max-bulk-len
 	RDMABind                               // rdma-bind

@@ -25,6 +25,7 @@ var networkRows = []row{
 		flags: NoEffect,
 	},
 	{id: MaxClients, name: "maxclients", kind: unsigned(1, math.MaxUint32), def: "10000", flags: Local},
+	{id: MaxClientsReserved, name: "maxclients-reserved", kind: unsigned(0, math.MaxUint32), def: "0", flags: Hidden},
 	{id: MaxMemoryClients, name: "maxmemory-clients", kind: sizeOrPercent(-100, math.MaxInt64), def: "0"},
 	{
 		id: MinIOThreadsAvoidCopyReply, name: "min-io-threads-avoid-copy-reply", kind: integer(0, math.MaxInt32),
@@ -41,6 +42,7 @@ var networkRows = []row{
 	{id: MPTCP, name: "mptcp", kind: boolKind{}, def: "no", flags: Immutable | NoEffect},
 	{id: Port, name: "port", kind: integer(0, 65535), def: "6379", flags: Local},
 	{id: PrefetchBatchMaxSize, name: "prefetch-batch-max-size", kind: integer(0, 128), def: "16", flags: NoEffect},
+	{id: PrioritySubnets, name: "priority-subnets", kind: subnetsKind{}, flags: Hidden | MultiArg},
 	{id: ProtectedMode, name: "protected-mode", kind: boolOrKind{"private"}, def: "yes"},
 	{
 		id: ProtoMaxBulkLen, name: "proto-max-bulk-len", kind: offset(1048576, math.MaxInt64), def: "536870912",

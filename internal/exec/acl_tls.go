@@ -13,15 +13,15 @@ import (
 
 // logInByCertificate implements tls-auth-clients-user. It logs a client in as the user that its
 // certificate names: the common name, or the first URI that matches a user. If no user matches, the
-// client stays the default user.
-func (w *worker) logInByCertificate(s *session.Session) {
+// client stays the default user. An error means that the user has too many connections.
+func (w *worker) logInByCertificate(s *session.Session) error {
 	field := w.engine.Config.Int(config.TLSAuthClientsUser)
 	if field == config.TLSUserOff {
-		return
+		return nil
 	}
 	state := clientTLS(s.Conn)
 	if state == nil {
-		return
+		return nil
 	}
 	names := tlsconfig.URIs(state)
 	if field == config.TLSUserFromCN {
@@ -32,11 +32,14 @@ func (w *worker) logInByCertificate(s *session.Session) {
 		w.stats.AuditCertificate(s, names[0], ok)
 	}
 	switch {
-	case ok && w.engine.Config.Bool(config.HideUserDataFromLog):
+	case !ok:
+		return nil
+	case w.engine.Config.Bool(config.HideUserDataFromLog):
 		w.engine.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")
-	case ok:
+	default:
 		w.engine.Logf(logs.Verbose, "TLS: Auto-authenticated client as %s", name)
 	}
+	return w.users.join(s)
 }
 
 // clientTLS returns the TLS state of a client, or nil. If another member of a quorum group relays the connection, the

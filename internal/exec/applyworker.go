@@ -318,7 +318,7 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	s.DB, s.Last = cmd.DB, cmd.Spec
 	w.frame.begin(s, cmd.Spec, cmd.Argv)
 	c.Keys, c.W.Buf = keys, c.W.Buf[:0]
-	began := w.stats.Start(c.Spec, len(c.Argv))
+	began := w.stats.Start(w.frame.session, c.Spec, len(c.Argv))
 	if cmd.Kind == batch.Change {
 		w.turn.since = began
 		w.tx.Select(s.DB)

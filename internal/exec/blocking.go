@@ -261,6 +261,7 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 		s.Conn.Promise()
 		b.w.output.push(s, r.reply)
 	}
+	b.w.users.answered(s, len(r.reply))
 	if r.last {
 		s.Quit()
 	}

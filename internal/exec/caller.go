@@ -104,6 +104,7 @@ func ResetSession(c *command.Ctx) {
 	s.Set(session.ImportSource|session.Node|session.ReadOnly|session.Unlimited, false)
 	SetProto(c, 2)
 	s.LogOut()
+	w.users.changed(s)
 }
 
 // stopMessages ends the subscriptions, the monitoring and the tracking of s, which is on the worker's loop.
@@ -131,17 +132,23 @@ func BeforeFlush(c *command.Ctx) error {
 	return nil
 }
 
-// Authenticate logs the session of a command in, and reports whether the credentials were right. If they were not, it
-// adds an entry to ACL LOG and leaves the session as it was.
-func Authenticate(c *command.Ctx, name, password []byte) bool {
+const errWrongPass = command.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
+
+// Authenticate logs the session of a command in, or returns the reply error. For wrong credentials it adds an entry to
+// ACL LOG, and leaves the session as it was. If the user has too many connections, the session closes after the reply.
+func Authenticate(c *command.Ctx, name, password []byte) error {
 	s, w := SessionOf(c), workerOf(c)
 	user := w.engine.ACL.Authenticate(name, password)
 	if user == nil {
 		w.acl.logDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
-		return false
+		return errWrongPass
 	}
 	logIn(c, user)
-	return true
+	err := w.users.join(s)
+	if err != nil {
+		w.limits.turnAway(s)
+	}
+	return err
 }
 
 // logIn gives the session of a command another user. It closes the session after the reply if the session receives
@@ -149,6 +156,7 @@ func Authenticate(c *command.Ctx, name, password []byte) bool {
 func logIn(c *command.Ctx, user *acl.User) {
 	s := SessionOf(c)
 	s.LogIn(user)
+	workerOf(c).users.changed(s)
 	workerOf(c).acl.checkStreams(s)
 }
 
@@ -179,6 +187,8 @@ func Impersonate(c *command.Ctx, name []byte) error {
 }
 
 func (c *caller) Unlimited() bool { return c.frame.session.Is(session.Unlimited) }
+
+func (c *caller) MaxBulk() int { return c.frame.session.MaxBulk() }
 
 func (c *caller) Library() string { return c.frame.session.Library.Recognized }
 

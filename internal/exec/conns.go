@@ -28,7 +28,10 @@ func (e *Engine) Open(c *netio.Conn) {
 	if !w.limits.accept(s) {
 		return
 	}
-	w.logInByCertificate(s)
+	if err := w.logInByCertificate(s); err != nil {
+		w.limits.refuse(s, "-"+err.Error()+"\r\n")
+		return
+	}
 	if e.Hooks.Opened != nil {
 		e.Hooks.Opened(s)
 	}
@@ -68,9 +71,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	default:
 		e.Logf(logs.Verbose, "Reading from client: %v", err)
 	}
-	if !s.Is(session.Rejected) {
-		e.Sessions.Counts.Clients.Add(-1)
-	}
+	w.limits.uncount(s)
 	if s.Is(session.Replica) {
 		e.Sessions.Counts.Replicas.Add(-1)
 	}

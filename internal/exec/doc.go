@@ -55,11 +55,12 @@
 // and an event. The request holds no lock until the event fires, and the loop serves the other clients. A request can
 // get a wait at five points, in this order:
 //
-//  1. Admission. Pause, during CLIENT PAUSE, a failover, a shutdown and the like. SlowCommand, if a slow command has
-//     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
-//     disk tier makes room. Every EVAL waits for memory like a write, but a write that cannot add data, such as DEL,
-//     does not. While memory is short (memory.Governor): Memory, for any write while earlier ones wait for a
-//     disk, and Output, for any command of a client that has unsent replies.
+//  1. Admission. Rate, if the client's user is above a rate (users.go). Pause, during CLIENT PAUSE, a failover,
+//     a shutdown and the like. SlowCommand, if a slow command has stopped the world, or keeps a full cache from
+//     evicting for a write. Disk, for a write above maxmemory while the disk tier makes room. Every EVAL waits for
+//     memory like a write, but a write that cannot add data, such as DEL, does not. While memory is short
+//     (memory.Governor): Memory, for any write while earlier ones wait for a disk, and Output, for any command of a
+//     client that has unsent replies.
 //  2. Before the locks. Fairness, if the command may use keys, may be slow, and an older request has to come first.
 //     Only a command with the flag Fast or ConstantTime and few arguments is sure not to be slow.
 //  3. At the locks. SlowCommand, if a slow command holds one of the partitions. Besides those of its own keys, a
@@ -72,9 +73,10 @@
 //  5. In the handler. Memory or Eviction, if the command needs much memory. Keys, Result, Shards, Remote,
 //     Replicas, Task or Shutdown, if waiting is part of what the command does.
 //
-// So GET can wait for Pause, SlowCommand, Output and Disk, and SET also for Memory. Commands with the flag NoData, such
-// as PING and INFO, wait only for Pause and Output. Not all commands without keys have that flag: WAIT does not.
-// command/reasons.go says who waits for each reason, and what ends the wait. Package waits has the protocol.
+// So GET can wait for Rate, Pause, SlowCommand, Output and Disk, and SET also for Memory. Commands with the flag
+// NoData, such as PING and INFO, wait only for Rate, Pause and Output. Not all commands without keys have that flag:
+// WAIT does not. command/reasons.go says who waits for each reason, and what ends the wait. Package waits has the
+// protocol.
 //
 // Inside a transaction or a script no command gets a wait: EXEC and EVAL wait as a whole, at the first four points. A
 // handler that still has to block keeps its partitions, and becomes a slow command. That happens for a cold value whose
@@ -106,5 +108,6 @@
 //	a kind of message to clients   messages.go
 //	a measurement                  measure/recorder.go
 //	a limit on clients             limits.go
+//	a limit on users               users.go
 //	state of a connection          session/session.go
 package exec

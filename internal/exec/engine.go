@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/measure"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/waits"
@@ -161,6 +162,7 @@ func NewEngine(o Options) *Engine {
 		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddTrackingBytes),
 		Waits:    waits.Registry{AtFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},
+		Accounts: quota.New(o.Config, o.Clock),
 	}
 	e.ConfigureValues()
 	e.Slow.monitor.Clock, e.Slow.monitor.MayBlock = e.Clock, e.Durability.enabled

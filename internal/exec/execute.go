@@ -18,7 +18,7 @@ import (
 func (w *worker) execute() error {
 	c, s := &w.frame.ctx, w.frame.session
 	// began is 0 for most constant-time commands, for which reading the clock would be a large part of the cost.
-	began := w.stats.Start(c.Spec, len(c.Argv))
+	began := w.stats.Start(s, c.Spec, len(c.Argv))
 	w.turn.since = began
 	if w.turn.mayPreempt() {
 		if wait := w.fairnessWait(c, s); wait != nil {

@@ -101,6 +101,7 @@ func (cl *clientLimits) inspect(s *session.Session) {
 	if s.Backlog.Present {
 		cl.checkBacklog(s)
 	}
+	s.Book() // the messages that s has been sent
 	before := s.Usage
 	s.Measure()
 	if s.Usage.Unread != before.Unread || s.Usage.Unsent != before.Unsent {

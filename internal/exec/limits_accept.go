@@ -6,25 +6,31 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/sys/logs"
 )
 
+const fullText = "-ERR max number of clients reached\r\n"
+
 // accept counts a new session as a client, or sends it a refusal and closes it. It
 // reports whether s may stay.
 func (cl *clientLimits) accept(s *session.Session) bool {
-	counts := &cl.w.engine.Sessions.Counts
-	refusal := cl.refusal(s, counts.Clients.Add(1))
-	if refusal == "" {
-		counts.Accepted.Add(1)
-		return true
+	e := cl.w.engine
+	counts := &e.Sessions.Counts
+	if e.Config.HasPriority(s.Conn.Socket().Remote().Addr()) {
+		s.Set(session.Priority, true)
+		counts.Priority.Add(1)
 	}
-	counts.Clients.Add(-1)
-	counts.Rejected.Add(1)
-	s.Set(session.Rejected, true)
-	s.Conn.Write([]byte(refusal))
-	s.Quit()
-	return false
+	if refusal := cl.refusal(s, counts.Clients.Add(1)); refusal != "" {
+		cl.refuse(s, refusal)
+		return false
+	}
+	counts.Accepted.Add(1)
+	if s.Is(session.Newcomer) && !s.Is(session.Priority) {
+		e.Sessions.AddNewcomer(s)
+	}
+	return true
 }
 
 // refusal returns the error reply that rejects the new session s, or "" if s is accepted. clients is the number of
@@ -33,18 +39,74 @@ func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 	if s.Is(session.Shard) { // clients must not be able to cut the shards off from each other
 		return ""
 	}
-	if clients > cl.w.engine.Config.Int(config.MaxClients) {
-		return "-ERR max number of clients reached\r\n"
-	}
-	if s.Conn.Loop().Crowded() {
-		cl.w.engine.ClientLog.Logf(logs.Warning,
-			"Memory is short. Refusing a new client, because there are %d.", clients)
-		return "-ERR max number of clients reached\r\n"
-	}
-	if cl.w.engine.Sessions.Users.Default().NoPass() && !admitsWithoutPassword(cl.w.engine.Config, s) {
+	e := cl.w.engine
+	most, reserved, priority := e.Config.Int(config.MaxClients), e.Config.ReservedClients(),
+		e.Sessions.Counts.Priority.Load()
+	full := clients > most || !s.Is(session.Priority) && clients-priority > most-reserved
+	hasReserve := s.Is(session.Priority) && priority <= reserved
+	switch {
+	case full && !quota.AnyLimit(e.Config):
+		return fullText
+	case !hasReserve && s.Conn.Loop().Crowded():
+		e.ClientLog.Logf(logs.Warning, "Memory is short. Refusing a new client, because there are %d.", clients)
+		return fullText
+	case e.Sessions.Users.Default().NoPass() && !admitsWithoutPassword(e.Config, s):
 		return protectedText
+	case full && !cl.makeWay():
+		return fullText
 	}
 	return ""
+}
+
+// makeWay has the oldest connection closed that belongs to no user yet, and reports whether there is one. Otherwise a
+// user could fill the server despite its limit, by opening all its connections before it logs in on any.
+func (cl *clientLimits) makeWay() bool {
+	s := cl.w.engine.Sessions.TakeNewcomer()
+	if s == nil {
+		return false
+	}
+	s.Conn.Post(func(w *worker) {
+		switch {
+		case s.Is(session.Closing):
+		case s.Is(session.Newcomer):
+			w.limits.refuse(s, fullText)
+		default: // it has logged in meanwhile
+			w.limits.makeWay()
+		}
+	})
+	return true
+}
+
+// refuse sends s a line that answers no request, and turns s away.
+func (cl *clientLimits) refuse(s *session.Session, line string) {
+	s.Conn.Write([]byte(line))
+	cl.turnAway(s)
+}
+
+// turnAway closes s after its replies. Its place is free at once.
+func (cl *clientLimits) turnAway(s *session.Session) {
+	counts := &cl.w.engine.Sessions.Counts
+	counts.Rejected.Add(1)
+	if s.Is(session.Priority) {
+		counts.PriorityRejected.Add(1)
+	}
+	cl.uncount(s)
+	s.Set(session.Rejected, true)
+	s.Quit()
+}
+
+// uncount stops counting s as a client, and as a connection of its user.
+func (cl *clientLimits) uncount(s *session.Session) {
+	s.Leave()
+	if s.Is(session.Rejected) {
+		return
+	}
+	cl.w.engine.Sessions.RemoveNewcomer(s)
+	counts := &cl.w.engine.Sessions.Counts
+	counts.Clients.Add(-1)
+	if s.Is(session.Priority) {
+		counts.Priority.Add(-1)
+	}
 }
 
 // admitsWithoutPassword reports whether protected-mode lets s connect to a server that has no password.

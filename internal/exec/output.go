@@ -91,6 +91,7 @@ func (o *output) endTick() { o.w.turn.loop.Out, o.writer.Buf = o.writer.Buf, nil
 // switchTo queues the replies of the current session and directs further ones to s,
 // which may be nil.
 func (o *output) switchTo(s *session.Session) {
+	o.w.users.settle()
 	o.queue(len(o.writer.Buf))
 	o.w.turn.session, o.unqueued = s, len(o.writer.Buf)
 	o.group.keyed, o.group.barrier, o.group.exempt = 0, 0, 0

@@ -16,6 +16,7 @@ func (w *worker) reject(s *session.Session, err error) {
 		return
 	}
 	c := &w.frame.ctx
+	w.users.refused()
 	w.stats.AuditRefusal(c, s, err.Error())
 	if s.Is(session.Closing) { // killed while it waited for locks; as in Valkey, it sees only the end of its connection
 		return
@@ -29,6 +30,9 @@ func (w *worker) reject(s *session.Session, err error) {
 		w.messages.monitor.ran(c, s)
 	}
 	w.output.endReply(s)
+	if err == errUserClients {
+		w.limits.turnAway(s)
+	}
 }
 
 // rejectReplica closes the connection of a replica, which cannot be sent a reply.

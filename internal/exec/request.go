@@ -26,6 +26,12 @@ func (w *worker) process(r *request) {
 	if !r.hashed && err == nil {
 		w.frame.findKeys()
 	}
+	if s.Is(session.Newcomer|session.Limited) || r.skipped {
+		if refusal := w.users.admit(r, spec, argv); refusal != nil {
+			w.waitOrRefuse(r, refusal)
+			return
+		}
+	}
 	err = w.admission.Admit(s, spec, argv, err)
 	if size := r.end - r.start; err == nil && size > largeInput {
 		err = command.CheckRoom(&w.frame.ctx, w.copiedBytes(spec, argv, size))

@@ -32,6 +32,7 @@ type request struct {
 	err        error         // a protocol error in place of a command
 	start, end int           // the request's byte range in the connection's input
 	hashed     bool          // window.keysOf returns all of the request's keys
+	skipped    bool          // the request was too large, and its arguments are gone
 
 	firstArg, argCount int32
 	firstKey, keyCount int32
@@ -110,6 +111,9 @@ func (win *window) parse(s *session.Session, maxBulk int) (done bool) {
 	maxBulk = s.Limit(maxBulk)
 	for !s.Is(session.Stopped) {
 		lim := resp.Limits{MaxBulk: maxBulk, Unauthenticated: !s.LoggedIn()}
+		if in.Skipper != nil {
+			return win.skip(s, lim)
+		}
 		firstArg, start := len(win.args), in.Parsed
 		args, n, err := in.Parser.Next(win.copyIfInline(s.Conn.In[start:]), win.args, lim)
 		win.args = args
@@ -122,8 +126,15 @@ func (win *window) parse(s *session.Session, maxBulk int) (done bool) {
 			if n > 0 && in.Parsed < len(s.Conn.In) {
 				continue // an empty line
 			}
-			win.limits.awaitInput(s)
-			break
+			if !awaitsTooMuch(s) {
+				win.limits.awaitInput(s)
+				break
+			}
+			if len(win.requests) > 0 {
+				return false // skipping cannot be undone, so the earlier requests have to run first
+			}
+			in.Skipper = in.Parser.Skip()
+			continue
 		}
 		if n > largeInput {
 			win.limits.checkLargeRequest(s, args[firstArg:])

@@ -38,6 +38,7 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w.admission = admission.NewChecker(w, &w.frame.ctx, &e.admission, e.State, e.Config)
 	w.acl = aclChecker{w: w}
 	w.limits = clientLimits{w: w}
+	w.users = userLimits{w: w}
 	w.effects = effectWriter{w: w, unit: feed.Unit{Loop: index}}
 	w.output = output{w: w, writer: resp.Writer{Large: w.output.sendLarge, MayGrow: w.output.mayGrow}}
 	w.messages.init(w)

@@ -41,6 +41,7 @@ type worker struct {
 	acl      aclChecker
 	sampler  *keyspace.Evictor
 	limits   clientLimits
+	users    userLimits
 	settings command.Settings
 	batch    budget.Tally // see command.Ctx.Batch
 

@@ -101,6 +101,7 @@ func (world *World) UnblockAndClose(s *session.Session, err error) {
 // ACLChanged applies changed ACL rules to all sessions. It closes the links from other cluster nodes, which are pooled
 // for later clients and so have to log in again.
 func (world *World) ACLChanged() {
+	world.worker.engine.pruneAccounts()
 	world.EachSession(func(s *session.Session) {
 		s.SetUser(s.User())
 		if s.Is(session.Node) {
@@ -132,6 +133,7 @@ func (world *World) Pause(until clock.UnixMilli, all bool) {
 func (world *World) MakeReplica(s *session.Session) {
 	world.worker.stopMessages(s)
 	s.Set(session.Replica|session.ReplyOff, true)
+	s.Leave()
 	world.worker.engine.Sessions.Counts.Replicas.Add(1)
 }
 
@@ -146,6 +148,8 @@ func (world *World) ResetStats() {
 	e.Keyspace.Forecast.ResetCounts()
 	e.Keyspace.Tier.ResetCounts()
 	e.Sessions.Counts.Reset()
+	world.EachSession((*session.Session).Book)
+	e.Sessions.Accounts.Reset()
 	e.Slow.HandOvers.Store(0)
 	e.Slow.Yields.Store(0)
 	e.Sessions.Waits.Parkings.Store(0)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"sigrun/internal/config"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/sys/logs"
 )
@@ -24,6 +25,7 @@ func (s *Server) hookSettings() {
 		config.ZSetMaxListpackValue)
 	s.onChange(s.engine.Stats.ConfigureLatency, config.LatencyTracking)
 	s.opt.Config.OnApply(s.applyMaxClients, config.MaxClients)
+	s.onChange(s.engine.ConfigureUsers, quota.Settings...)
 	s.opt.Config.OnApply(s.boundLoops(), config.IOThreads)
 	s.onChange(func() { s.net.SetFixed(s.opt.Config.Bool(config.IOThreadsAlwaysActive)) },
 		config.IOThreadsAlwaysActive)

@@ -12,7 +12,6 @@ import (
 )
 
 const (
-	errWrongPass  = command.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
 	errNoPassword = command.ReplyError(
 		"ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
 	errNotVersion = command.ReplyError("ERR Protocol version is not an integer or out of range")
@@ -36,19 +35,10 @@ func auth(c *command.Ctx) error {
 	} else if exec.EngineOf(c).ACL.Default().NoPass() {
 		return errNoPassword
 	}
-	if err := login(c, user, password); err != nil {
+	if err := exec.Authenticate(c, user, password); err != nil {
 		return err
 	}
 	c.W.OK()
-	return nil
-}
-
-// login authenticates the session of c. If that fails, it adds an entry to ACL LOG
-// and leaves the session as it was.
-func login(c *command.Ctx, user, password []byte) error {
-	if !exec.Authenticate(c, user, password) {
-		return errWrongPass
-	}
 	return nil
 }
 
@@ -106,7 +96,7 @@ func hello(c *command.Ctx) error {
 	}
 	s := exec.SessionOf(c)
 	if h.auth {
-		if err := login(c, h.user, h.password); err != nil {
+		if err := exec.Authenticate(c, h.user, h.password); err != nil {
 			return err
 		}
 	}

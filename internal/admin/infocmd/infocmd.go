@@ -120,6 +120,7 @@ const (
 	replication                       // fills in report.repl
 	totals                            // fills in report.totals
 	worldStops                        // fills in report.stops and report.stoppers
+	userAccounts                      // fills in report.users
 )
 
 // choose selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.
@@ -237,6 +238,7 @@ var sections = []section{
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, needs: shardStatus, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
+	{name: "users", title: "Users", scope: inEverything, needs: userAccounts, lines: userLines},
 	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything,

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/measure"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
@@ -46,6 +47,7 @@ type report struct {
 	totals         measure.Totals         // zero unless a chosen section needs it
 	commands       []measure.CommandTotal // by Spec.ID; empty unless a chosen section needs them
 	clients        clientSums
+	users          []quota.Statement // empty unless a chosen section needs them
 	stops          [stats.StopCauses]int64
 	stoppers       []stats.StopCount // empty, like stops, unless a chosen section needs them
 	rdb            persist.Info
@@ -140,6 +142,9 @@ func (r *report) observe(e *exec.Engine, in exec.Inspection, s Server) {
 	r.data.leftOut = s.Persist().Modules.LeftOut()
 	if r.chosen.need(totals) {
 		r.totals = e.Stats.Totals()
+	}
+	if r.chosen.need(userAccounts) {
+		r.users = e.Sessions.Accounts.Statements()
 	}
 	if r.chosen.need(worldStops) {
 		r.stops, r.stoppers = e.Stats.Stops.Read(e.Keyspace.Manager.Stops.Load())

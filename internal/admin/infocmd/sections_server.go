@@ -108,11 +108,18 @@ func expires(of func(r *report) tlsconfig.Info) num {
 	})
 }
 
+// hasPriority reports whether INFO has Valkey 9.2's fields about priority-subnets. The release that Sigrun reports
+// lacks them.
+func hasPriority(r *report) bool { return r.cfg.String(config.PrioritySubnets) != "" }
+
 var clientRows = []row{
 	{"connected_clients", num(func(r *report) int64 {
 		counts := &r.engine.Sessions.Counts
 		return counts.Clients.Load() - counts.Replicas.Load()
 	})},
+	{"connected_priority_clients", when(hasPriority, num(func(r *report) int64 {
+		return r.engine.Sessions.Counts.Priority.Load()
+	}))},
 	{"cluster_connections", num(func(r *report) int64 { links, _ := r.cluster.Usage(); return links })},
 	{"maxclients", setting(config.MaxClients)},
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.Unread) })},

@@ -80,6 +80,9 @@ var statsRows = []row{
 		return r.host.Rates.ReplOut.PerSecond() / 1024
 	})},
 	{"rejected_connections", num(func(r *report) int64 { return r.engine.Sessions.Counts.Rejected.Load() })},
+	{"rejected_priority_connections", when(hasPriority, num(func(r *report) int64 {
+		return r.engine.Sessions.Counts.PriorityRejected.Load()
+	}))},
 	{"sync_full", num(func(r *report) int64 { return r.repl.Stats.Full })},
 	{"sync_partial_ok", num(func(r *report) int64 { return r.repl.Stats.PartialOK })},
 	{"sync_partial_err", num(func(r *report) int64 { return r.repl.Stats.PartialFailed })},

@@ -204,6 +204,7 @@ func ActFor(c *command.Ctx) error {
 		from.Library.SetName(valkeyLibrary)
 	}
 	from.Set(session.Node, true)
+	from.Leave()
 	c.W.OK()
 	return nil
 }

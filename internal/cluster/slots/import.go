@@ -42,6 +42,7 @@ func (s *Service) Import(w *exec.World, from *session.Session, name, source stri
 		im.job = s.stepper.Import(host{s, w}, name, source, ranges, im)
 		from.Link = im
 		from.Set(session.SlotImport|session.ReplyOff|session.NoEvict|session.Unlimited, true)
+		from.Leave()
 		im.write([]byte("+OK\r\n"))
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/datatype/list/listcmd"
 	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/waits"
@@ -79,7 +81,8 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	r.Sessions = &session.Registry{
 		Config: r.Config, Users: users, Host: new(stats.Host), ByLoop: make([]session.LoopSessions, 2),
 		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddTrackingBytes),
-		Waits: waits.Registry{AtFunc: waits.TimersOf(r.Clock), Aging: &ks.Manager.Aging},
+		Waits:    waits.Registry{AtFunc: waits.TimersOf(r.Clock), Aging: &ks.Manager.Aging},
+		Accounts: quota.New(r.Config, r.Clock),
 	}
 	settings := &command.Settings{MaxBulk: 1 << 30, Limits: r.Config.Limits()}
 	r.Ctx = command.Ctx{Tx: r.Tx, W: new(resp.Writer), Settings: settings, Caller: caller{}}
@@ -111,6 +114,7 @@ type caller struct{}
 func (caller) Library() string             { return "" }
 func (caller) WantsValkeyReplies() bool    { return false }
 func (caller) Unlimited() bool             { return false }
+func (caller) MaxBulk() int                { return math.MaxInt }
 func (caller) ReadsAllKeys() bool          { return true }
 func (caller) MayUseKey([]byte, bool) bool { return true }
 

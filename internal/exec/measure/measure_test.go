@@ -90,7 +90,7 @@ func TestQuickCommandsShareTheRestOfTheirWindow(t *testing.T) {
 	queued := &command.Ctx{Spec: r.Table.Lookup([]byte("sort")), Origin: command.FromTransaction}
 	for range 32 {
 		r.Stats.BeginWindow(emptyWindow{})
-		exectest.Equal(t, "start of an untimed command", r.Stats.Start(get, 2), 0)
+		exectest.Equal(t, "start of an untimed command", r.Stats.Start(s, get, 2), 0)
 		r.Clock.Advance(100 + 5000)
 		r.Stats.Took(queued, s, 5000)
 		r.Stats.Took(outer, s, 5000)
@@ -103,7 +103,7 @@ func TestLatencyStandsForTrackedCallsOnly(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()
 	c := r.Load(s, "get k")
-	exectest.Equal(t, "the first call is timed", r.Stats.Start(c.Spec, 2) != 0, true)
+	exectest.Equal(t, "the first call is timed", r.Stats.Start(s, c.Spec, 2) != 0, true)
 	r.Stats.Took(c, s, 100)
 	for _, setting := range []string{"yes", "no", "yes", "no"} {
 		r.Set(config.LatencyTracking, setting)

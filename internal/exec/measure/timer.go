@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/telemetry/hotkeys"
 )
@@ -19,8 +20,14 @@ type timer struct {
 	windows    uint32
 	began      clock.Mono    // 0 unless this window is timed
 	timedTotal time.Duration // total time of the window's individually timed commands
-	quick      []int         // Spec.IDs of the untimed commands in a sampled window
+	quick      []quickCall   // the untimed commands in a sampled window
 	timeAll    bool          // the slow log, the slots' statistics, HOTKEYS or TRACE need the time of each command
+}
+
+// quickCall is a command that gets a share of its window's time.
+type quickCall struct {
+	id   int         // Spec.ID
+	lane *quota.Lane // nil without an account
 }
 
 // sampledWindows is the sampling interval: one window in this many is timed.
@@ -55,7 +62,11 @@ func (r *Recorder) EndWindow() {
 	t := &r.timer
 	if n := len(t.quick); n > 0 {
 		each := uint64(max(r.server.Clock.Mono().Sub(t.began)-t.timedTotal, 0)) / uint64(n)
-		for _, id := range t.quick {
+		for _, call := range t.quick {
+			id := call.id
+			if call.lane != nil {
+				call.lane.Work.Nanos += sampledWindows * each
+			}
 			r.Commands[id].Nanos += sampledWindows * each
 			r.nanos += sampledWindows * each
 			r.latencies.record(id, each)
@@ -70,14 +81,14 @@ func (r *Recorder) MayBeSlow(spec *command.Spec, argc int) bool {
 	return !spec.Brief(argc) || r.timer.timeAll
 }
 
-// Start is called before a request runs. It returns the monotonic time
+// Start is called before a request of s runs. It returns the monotonic time
 // if the request is timed on its own, or else 0.
-func (r *Recorder) Start(spec *command.Spec, argc int) (began clock.Mono) {
+func (r *Recorder) Start(s *session.Session, spec *command.Spec, argc int) (began clock.Mono) {
 	if r.MayBeSlow(spec, argc) || r.latencies.needsFirst[spec.ID()] {
 		return r.server.Clock.Mono()
 	}
 	if t := &r.timer; t.began != 0 {
-		t.quick = append(t.quick, spec.ID())
+		t.quick = append(t.quick, quickCall{spec.ID(), s.Account.Lane})
 	}
 	return 0
 }
@@ -93,9 +104,12 @@ func (r *Recorder) Since(began clock.Mono) time.Duration {
 	return r.server.Clock.Mono().Sub(began)
 }
 
-// Finished records the duration of a client's command like Took, and also updates the hot key statistics.
+// Finished records the duration of a client's command like Took, and charges it to its user and its keys.
 func (r *Recorder) Finished(c *command.Ctx, s *session.Session, elapsed time.Duration) {
 	r.Took(c, s, elapsed)
+	if lane := s.Account.Lane; lane != nil {
+		lane.Work.Nanos += uint64(elapsed)
+	}
 	r.chargeSession(c, hotkeys.CPU, int64(elapsed))
 	if elapsed >= longCall {
 		r.chargeKeys(c, s, elapsed)

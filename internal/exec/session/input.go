@@ -16,7 +16,8 @@ type Input struct {
 	Parser resp.Parser
 	Parsed int // bytes at the front of Conn.In that became requests in this tick
 
-	Debugger Debugger // if not nil, receives all of the session's requests
+	Skipper  *resp.Skipper // if not nil, takes the place of Parser until a request that is too large has passed
+	Debugger Debugger      // if not nil, receives all of the session's requests
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
@@ -54,12 +55,13 @@ func (s *Session) Rewind(start int) {
 	s.Conn.Expect(0, 0)
 }
 
-// DiscardParsed drops the input that ran in this tick.
+// DiscardParsed drops the input that ran in this tick, and books the tick's work.
 func (s *Session) DiscardParsed() {
 	s.Conn.Discard(s.Input.Parsed)
 	s.Usage.NetIn += uint64(s.Input.Parsed)
 	s.Usage.Unread = len(s.Conn.In)
 	s.Input.Parsed = 0
+	s.Book()
 }
 
 // Hold implements waits.Client. It stops running the session's input while r waits.

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/notify/pubsub"
@@ -19,6 +20,7 @@ import (
 type Registry struct {
 	Config   *config.Store
 	Users    *acl.Users
+	Accounts *quota.Accounts
 	Host     *stats.Host
 	Hub      *pubsub.Hub
 	Tracking *tracking.Table
@@ -27,10 +29,11 @@ type Registry struct {
 	Waits    waits.Registry
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
 
-	// mu guards byID. Changing LoopSessions.All needs both mu and that loop's worker lock, so a reader needs only one
-	// of them.
-	mu   sync.Mutex
-	byID map[uint64]*Session
+	// mu guards byID and newcomers. Changing LoopSessions.All needs both mu and that loop's worker lock, so a reader
+	// needs only one of them.
+	mu        sync.Mutex
+	byID      map[uint64]*Session
+	newcomers newcomers
 
 	primary *Session // the session that applies the primary's stream, or nil
 	peer    Peer
@@ -41,14 +44,17 @@ type Counts struct {
 	Accepted atomic.Int64 // connections since the start
 	Clients  atomic.Int64 // connections that are open now
 	Replicas atomic.Int64 // open connections from replicas
-	Rejected atomic.Int64 // connections refused by maxclients or protected mode
+	Rejected atomic.Int64 // connections refused by maxclients, user-maxclients or protected mode
 	OutLimit atomic.Int64 // clients closed for reaching the output buffer limit
 	InLimit  atomic.Int64 // clients closed for reaching the query buffer limit
+
+	Priority         atomic.Int64 // those of Clients that are from priority-subnets
+	PriorityRejected atomic.Int64 // those of Rejected that were
 }
 
 // Reset clears the counts that CONFIG RESETSTAT clears.
 func (c *Counts) Reset() {
-	for _, n := range []*atomic.Int64{&c.Accepted, &c.Rejected, &c.OutLimit, &c.InLimit} {
+	for _, n := range []*atomic.Int64{&c.Accepted, &c.Rejected, &c.PriorityRejected, &c.OutLimit, &c.InLimit} {
 		n.Store(0)
 	}
 }
@@ -58,14 +64,18 @@ func (r *Registry) Open(c *netio.Conn, worker int, now clock.UnixMilli) *Session
 	s := &Session{Conn: c, ID: c.ID, Worker: worker, Created: now, Active: now, registry: r}
 	s.localAddr = c.Socket().LocalAddr()
 	c.User = s
-	s.LogOut()
 	switch origin := c.Socket().Origin(); {
 	case origin == nil:
 	case origin.Trusted:
-		s.LogIn(r.Users.Superuser())
 		s.Set(Shard|NoEvict|Unlimited, true)
 	default:
 		s.Set(Relayed, true)
+		s.Set(Forwarded, origin.Login != "")
+	}
+	if s.Is(Shard) {
+		s.LogIn(r.Users.Superuser())
+	} else {
+		s.LogOut()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,6 +99,9 @@ const NoWorker = -1
 
 // Move hands s to another worker. The caller holds all worker locks.
 func (r *Registry) Move(s *Session, worker int) {
+	if s.Account.Lane != nil {
+		s.Account.Lane = s.Account.Lane.On(worker)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.loopSessions().remove(s)

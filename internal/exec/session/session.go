@@ -43,7 +43,7 @@ const (
 	Primary                          // the session applies the primary's stream; implies Internal
 	ReadOnly                         // READONLY: a replica serves reads instead of redirecting
 	Internal                         // the session replays commands and has no connection
-	Rejected                         // turned away when it connected, so never counted as a client
+	Rejected                         // turned away, so not counted as a client
 	AuditedNoAuth                    // the audit file already has a NOAUTH for this client
 	Asking                           // ASKING: the next command may use a slot being imported
 	SlotImport                       // the source of a slot migration; has ReplyOff, and Link is an Import
@@ -56,6 +56,10 @@ const (
 	Detached                         // a slow request is running off the loop; see Attach
 	Aborted                          // Abort was called while the session was detached
 	WasSlow                          // the last timed command was slow enough to be detached
+	Forwarded                        // a follower of a quorum group sends single commands of one of its clients
+	Priority                         // the client has connected from priority-subnets
+	Newcomer                         // the client does not count as a connection of its user yet; see account.go
+	Limited                          // the user has a limit on a rate or on the size of arguments
 
 	// Stopped are the states in which no further request runs in this tick.
 	Stopped = Closing | Held | Yielded
@@ -84,6 +88,7 @@ type Session struct {
 	Link    Link           // nil unless the client has sent REPLCONF, PSYNC or SYNC
 	Usage   Usage
 	Backlog Backlog
+	Account Account
 
 	ID      uint64
 	Created clock.UnixMilli
@@ -187,7 +192,10 @@ func (s *Session) User() *acl.User { return s.user }
 
 // SetUser makes u the session's user. It does not change whether s has authenticated.
 func (s *Session) SetUser(u *acl.User) {
-	s.user = u
+	if s.user != u {
+		s.user = u
+		s.Leave()
+	}
 	s.Set(Restricted, !u.Unrestricted())
 }
 
@@ -202,6 +210,9 @@ func (s *Session) LogOut() {
 	u := s.registry.Users.Default()
 	s.SetUser(u)
 	s.Set(Authenticated, u.Open())
+	if !u.Open() || s.Account.Lane == nil {
+		s.Leave()
+	}
 }
 
 // LoggedIn reports whether s may run commands: it gave a password, or none is needed.

@@ -18,10 +18,11 @@ type Usage struct {
 	NetOut  uint64
 
 	// Stuck says that the connection has Buffers, and has neither sent nor received a byte for memory.GracePeriod.
-	// The time in which a client has taken all its replies, and the server makes it wait for memory, does not count.
+	// The time in which a client has taken all its replies, and the server makes it wait for memory or for its
+	// rate, does not count.
 	Stuck   bool
 	moved   uint64     // the bytes that had been sent and received at movedAt
-	movedAt clock.Mono // when Measure last saw moved change, or the client wait for memory
+	movedAt clock.Mono // when Measure last saw moved change, or the client held back
 }
 
 // Shared returns the bytes of unsent output that refer to a stored string or a message, instead of being a copy.
@@ -87,7 +88,8 @@ func (s *Session) measureBuffers(size, shared int) {
 	}
 	now := clock.Real.Mono()
 	moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent+undelivered)
-	heldBack := s.Is(Held) && s.Wait.Reason == command.ForMemory && u.Unsent+undelivered == 0
+	heldBack := s.Is(Held) && (s.Wait.Reason == command.ForMemory || s.Wait.Reason == command.ForRate) &&
+		u.Unsent+undelivered == 0
 	if moved != u.moved || heldBack {
 		u.moved, u.movedAt = moved, now
 	}

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
@@ -139,6 +140,10 @@ const spareFiles = 1500
 // That limit is sized for one descriptor per client, but a relayed client takes two.
 func (o *Options) maxRelayed() int {
 	most := o.Config.Int(config.MaxClients)
+	if quota.AnyLimit(o.Config) {
+		// Only the leader knows which connection should give way to a new one, and closed pipes linger for a moment.
+		most *= 2
+	}
 	if files, err := proc.RaiseFileLimit(0); err == nil && files > 0 {
 		limit := int64(min(files, math.MaxInt32))
 		free := limit - min(limit/2, spareFiles) - o.Connections.Clients.Load()

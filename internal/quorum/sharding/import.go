@@ -65,6 +65,7 @@ func (t *leadership) beginImport(c *command.Ctx) error {
 	t.importer = &importer{t: t, move: move, session: from}
 	from.Link = t.importer
 	from.Set(session.SlotImport|session.ReplyOff, true)
+	from.Leave()
 	t.importer.confirm()
 	return nil
 }

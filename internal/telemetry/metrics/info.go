@@ -41,6 +41,7 @@ var sections = map[string]func(p *page, name, value string){
 	"Sigrun":            (*page).own,
 	"Tier":              (*page).tier,
 	"TLS":               (*page).certificate,
+	"Users":             (*page).user,
 }
 
 // field adds the metric for a generic INFO field. It ignores unknown fields, and values that are neither numbers nor

@@ -51,6 +51,7 @@ func Append(dst []byte, r *Report) []byte {
 		return p.append(dst)
 	}
 	p.settings(r.Setting)
+	p.users()
 	p.latencies(r.Latencies)
 	p.group(r.Commits)
 	if r.DiskAvailable != nil {

@@ -32,6 +32,8 @@ type page struct {
 	families []*family // in the order of their first samples
 	byName   map[string]*family
 	fields   map[string]string // INFO field names and values
+
+	userLines []string // the values of INFO users
 }
 
 // family is a metric with all its samples.

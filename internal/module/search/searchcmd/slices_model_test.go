@@ -31,6 +31,7 @@ func (user) ReadsAllKeys() bool                 { return true }
 func (user) MayUsePrefixes([]string, bool) bool { return true }
 func (user) MayUseKey([]byte, bool) bool        { return true }
 func (user) Replicated() bool                   { return false }
+func (user) MaxBulk() int                       { return 1 << 30 }
 func (user) Unlimited() bool                    { return false }
 func (user) Library() string                    { return "" }
 func (user) WantsValkeyReplies() bool           { return false }
