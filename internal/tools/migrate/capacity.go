@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/definitions"
 	"sigrun/internal/tools/shared/remote"
 	"sigrun/internal/tools/shared/settings"
@@ -56,6 +57,13 @@ func dataMemory(info client.Info) int64 {
 	return countedMemory(info) - min(info.Int("mem_replication_backlog"), info.Int("repl_backlog_size"))
 }
 
+// poolFor is Selection.Pool by dataMemory.
+func poolFor(keys dataset.Selection, addr string, info client.Info) dataset.Pool {
+	p := keys.Pool(addr, info)
+	p.Used -= countedMemory(info) - dataMemory(info)
+	return p
+}
+
 // roomToGoOn returns how many bytes each primary of the target must have free: half of its share of what the source
 // has, because servers need different amounts for the same data. It is huge if the source has no limit, or if the
 // target has other applications.
@@ -75,11 +83,11 @@ func (j *job) roomToGoOn(ctx context.Context) (free int64, err error) {
 
 // shortage says why a pool on the primary with the INFO to cannot go on with what it uses, or returns "". It needs the
 // room from roomToGoOn, but never more than a tenth of its limit.
-func (j *job) shortage(to client.Info, p pool, room int64) string {
-	limit := cmp.Or(p.limit, to.Int("total_system_memory"))
-	advice := "Raise its " + p.setting
+func (j *job) shortage(to client.Info, p dataset.Pool, room int64) string {
+	limit := cmp.Or(p.Limit, to.Int("total_system_memory"))
+	advice := "Raise its " + p.Setting
 	room = min(room, limit/10)
-	isCache := strings.HasPrefix(p.policy, "allkeys") && !p.isShared
+	isCache := strings.HasPrefix(p.Policy, "allkeys") && !p.IsShared
 	switch isFull := isCache || room < limit/100; {
 	case isFull && j.isGoingBack():
 		room = -limit / 4
@@ -92,12 +100,12 @@ func (j *job) shortage(to client.Info, p pool, room int64) string {
 	if j.limitsTarget() {
 		advice += ", or pass --no-way-back, so that it may compress values and use its tier"
 	} else {
-		limit += p.tier
+		limit += p.Tier
 	}
-	if p.used+room <= limit {
+	if p.Used+room <= limit {
 		return ""
 	}
-	return fmt.Sprintf("about %s to go on, and has %s. %s.", megabytes(p.used+room), megabytes(limit), advice)
+	return fmt.Sprintf("about %s to go on, and has %s. %s.", megabytes(p.Used+room), megabytes(limit), advice)
 }
 
 // memory compares the share of the data that each primary of the target would get with its limit. The estimate leaves
@@ -108,21 +116,21 @@ func (c *checker) memory(ctx context.Context) error {
 		info, p := to.info, c.futurePool(to)
 		if !info.Follows(c.source.primaries[0].info) { // or it has the data already
 			for _, survey := range c.surveys {
-				p.used += c.shareOf(survey, to)
+				p.Used += c.shareOf(survey, to)
 			}
 		}
 		hidesSize := c.source.any(func(s *serverFacts) bool { return s.info["used_memory"] == "" })
-		if info["maxmemory"] == "" || hidesSize && p.limit != 0 {
+		if info["maxmemory"] == "" || hidesSize && p.Limit != 0 {
 			c.gaps[memoryGap] = "A server hides its memory, so check yourself that the data fits."
 		} else if text := c.shortage(info, p, room); text != "" && c.Source.Keys > 0 {
-			c.gaps[memoryGap] = "The data may not fit: " + p.name + " would need " + text
+			c.gaps[memoryGap] = "The data may not fit: " + p.Name + " would need " + text
 		}
 	}
 	return err
 }
 
 // futurePool returns the pool for the keys as it will be when the copy begins.
-func (c *checker) futurePool(to *server) pool {
+func (c *checker) futurePool(to *server) dataset.Pool {
 	keys, from := c.options.Selection, c.source.primaries[0].info
 	p := poolFor(keys, to.Addr, to.info)
 	copies := func(name string) bool {
@@ -130,18 +138,18 @@ func (c *checker) futurePool(to *server) pool {
 	}
 	switch {
 	case copies("maxmemory"):
-		p.limit = from.Int("maxmemory")
+		p.Limit = from.Int("maxmemory")
 	case copies(settings.LimitName(keys.TargetDB)):
 		source := poolFor(keys.Reversed(), "", from)
-		p = ownPool(keys, to.Addr, to.info, keys.TargetDB, source.limit)
-		p.policy = source.policy
+		p = keys.OwnPool(to.Addr, to.info, keys.TargetDB, source.Limit)
+		p.Policy = source.Policy
 	}
 	switch {
-	case p.isShared, to.info.Follows(from): // the other keys stay, and must not be evicted
+	case p.IsShared, to.info.Follows(from): // the other keys stay, and must not be evicted
 	case keys.OneDB:
-		p.used = 0
+		p.Used = 0
 	default:
-		p.used = to.info.Int("used_memory_startup")
+		p.Used = to.info.Int("used_memory_startup")
 	}
 	return p
 }
@@ -156,13 +164,13 @@ func (j *job) measureRoom(ctx context.Context, gaps verify.Gaps) error {
 		}
 		info["maxmemory"] = cmp.Or(to.changes.found["maxmemory"], info["maxmemory"]) // prepareTarget may have raised it
 		keys := j.options.Selection
-		pools := []pool{poolFor(keys, to.Addr, info)}
+		pools := []dataset.Pool{poolFor(keys, to.Addr, info)}
 		if !keys.OneDB {
-			pools = slices.AppendSeq(pools, maps.Values(ownPools(keys, to.Addr, info)))
+			pools = slices.AppendSeq(pools, maps.Values(keys.OwnPools(to.Addr, info)))
 		}
 		for _, p := range pools {
 			if text := j.shortage(info, p, room); text != "" {
-				addTo(gaps, roomGap, p.name+" needs "+text)
+				addTo(gaps, roomGap, p.Name+" needs "+text)
 			}
 		}
 	}

@@ -242,10 +242,9 @@ func (c *liveCopy) recheck(ctx context.Context) error {
 	gaps := verify.Gaps{}
 	c.findOtherDatabases(gaps)
 	for i, p := range c.target.found.Primaries { // the keys may be the copy's, or those of other applications
-		keys := c.options.Selection
-		before, now := poolFor(keys, p.Addr, c.target.primaries[i].info), poolFor(keys, p.Addr, p.Info)
-		if evicted := now.evicted - before.evicted; evicted > 0 {
-			gaps["evictions"] = fmt.Sprintf("%s has evicted %d keys. Raise its %s.", now.name, evicted, now.setting)
+		if evicted := c.options.Selection.Evictions(c.target.primaries[i].info, p.Info); evicted > 0 {
+			pool := c.options.Selection.Pool(p.Addr, p.Info)
+			gaps["evictions"] = fmt.Sprintf("%s has evicted %d keys. Raise its %s.", pool.Name, evicted, pool.Setting)
 		}
 	}
 	return c.reportGaps(Copying, gaps)

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/shared/dataset"
 	"sigrun/internal/tools/shared/report"
 )
 
@@ -77,7 +78,8 @@ func (n *node) merge(ctx context.Context, into *scratch, p *archive.Part) error 
 	if err := t.copyDefinitions(ctx, source, false); err != nil {
 		return err
 	}
-	return cmp.Or(t.copyKeys(ctx, source, n.Out.Meter("Merging", report.Keys, 0).Add), t.checkComplete(ctx))
+	meter := n.Out.Meter("Merging", report.Keys, 0)
+	return cmp.Or(t.copyKeys(ctx, source, meter.Add), t.checkComplete(ctx, dataset.Selection{}))
 }
 
 // writeSnapshot writes the version that the user has asked for. The default is the newest one that both Valkey and

@@ -11,18 +11,21 @@ import (
 	"sigrun/internal/tools/shared/report"
 )
 
-// checkMemory compares the bytes that a target would get with its maxmemory and its tier.
+// checkMemory compares the bytes that a target would get with the limit and the tier that apply to them.
 func (r *run) checkMemory(ctx context.Context, t *target, added int64) error {
-	used := t.Info.Int("used_memory_startup")
-	if !r.isWhole() { // the other keys stay, and must not be evicted
-		used = t.Info.Int("used_memory") - t.Info.Int("mem_not_counted_for_evict") + t.Info.ColdBytes()
+	pool := r.Keys.Pool(t.Conn.Addr, t.Info)
+	switch { // any other keys stay, and must not be evicted
+	case r.isWhole():
+		pool.Used = t.Info.Int("used_memory_startup")
+	case r.deletes() && !pool.IsShared:
+		pool.Used = 0
 	}
-	needed, limit, onDisk := used+added, t.Info.Int("maxmemory"), t.Info.TierCapacity()
+	needed, limit, onDisk := pool.Used+added, pool.Limit, pool.Tier
 	if limit == 0 || added == 0 || needed <= limit+onDisk {
 		return nil
 	}
-	tooLarge := fmt.Errorf("the data needs about %s on %s, and maxmemory allows %s",
-		report.Bytes(needed), t.Conn.Addr, report.Bytes(limit))
+	tooLarge := fmt.Errorf("the data needs about %s on %s, and %s allows %s",
+		report.Bytes(needed), pool.Name, pool.Setting, report.Bytes(limit))
 	if onDisk > 0 {
 		return fmt.Errorf("%w; its tier holds another %s", tooLarge, report.Bytes(onDisk))
 	}

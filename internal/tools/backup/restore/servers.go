@@ -157,7 +157,7 @@ func (r *run) copyParts(ctx context.Context, keys int64) (err error) {
 		return err
 	}
 	for _, t := range r.targets {
-		err = errors.Join(err, t.checkComplete(ctx), t.Persist(ctx))
+		err = errors.Join(err, t.checkComplete(ctx, r.Keys), t.Persist(ctx))
 	}
 	if err == nil {
 		r.announce(ctx, "")

@@ -147,10 +147,11 @@ func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int))
 }
 
 // checkComplete fails if the target lacks anything, although it has accepted all keys.
-func (t *target) checkComplete(ctx context.Context) error {
-	info, err := t.Conn.Info(ctx, "stats")
-	if evicted := info.Int("evicted_keys") - t.Info.Int("evicted_keys"); evicted > 0 {
-		err = fmt.Errorf("%s has evicted %s; raise its maxmemory", t.Conn.Addr, report.Keys(evicted))
+func (t *target) checkComplete(ctx context.Context, keys dataset.Selection) error {
+	info, err := t.Conn.Info(ctx, "everything")
+	if evicted := keys.Evictions(t.Info, info); evicted > 0 {
+		pool := keys.Pool(t.Conn.Addr, info)
+		err = fmt.Errorf("%s has evicted %s; raise its %s", pool.Name, report.Keys(evicted), pool.Setting)
 	}
 	for _, gap := range slices.Sorted(maps.Values(t.gaps)) {
 		err = errors.Join(err, errors.New(gap))
