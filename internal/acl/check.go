@@ -345,6 +345,16 @@ func (us *Users) namedDBs(of scope, r *Request) []dbArg {
 	return nil
 }
 
+// Target returns the database that r puts its key into: r.DB, unless it is a MOVE or COPY that names another.
+func (us *Users) Target(r *Request) int {
+	if of := namedDBs[r.Spec.Name]; of == moveDB || of == copyDB {
+		if named := us.namedDBs(of, r); len(named) > 0 {
+			return named[len(named)-1].db
+		}
+	}
+	return r.DB
+}
+
 func (us *Users) dbArgs(r *Request, args ...int) []dbArg {
 	named := r.dbs[:0]
 	for _, i := range args {

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
+	"sigrun/internal/memory"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
@@ -50,12 +51,17 @@ func budgeted(handler Handler) Handler {
 		} else {
 			m.truncateReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
 		}
+		if need := m.budget.Need(); err == budget.ErrMemory && need > 0 {
+			if limit := CheckShare(c, int(need), (*memory.Usage).HasRoom); limit != nil {
+				c.Outcome.Starved, err = false, limit
+			}
+		}
 		return err
 	}
 }
 
 func (m *meter) open(c *Ctx) {
-	m.budget = c.Settings.Memory.Open(c.Settings.MaxSteps)
+	c.openBudget(c.Settings.MaxSteps)
 	m.budget.Allow(stepsPerArgument * len(c.Argv))
 	m.budget.CountDataIn(c.Batch)
 	if c.Spec.Is(ReadOnly) && c.mayStartAgain() {
@@ -113,6 +119,7 @@ func (earlier memoryWait) enqueue(c *Ctx) *Wait {
 
 // Reservation is a write's request to evict keys until its new data fits below maxmemory.
 type Reservation struct {
+	Share      *keyspace.Share // where the data will lie
 	Bytes      int64           // size of the new data
 	Keys       keyspace.Hashes // the command's keys, which must not be evicted for it
 	ValueBytes int64           // approximate bytes used by the values of Keys
@@ -121,7 +128,7 @@ type Reservation struct {
 }
 
 func newReservation(c *Ctx, size int64) *Reservation {
-	reservation := &Reservation{Bytes: size, Keys: keyspace.Hashes{}}
+	reservation := &Reservation{Share: c.Tx.Share(), Bytes: size, Keys: keyspace.Hashes{}}
 	for _, k := range c.Keys {
 		if o, ok := c.Tx.LookupNoTouch(k); ok && !reservation.Keys[k.Hash] {
 			reservation.ValueBytes += int64(o.Class().Outside(o))

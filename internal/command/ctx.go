@@ -253,5 +253,5 @@ func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
 	o := &c.Outcome
 	o.Effects.Reset()
-	o.Wait, o.Secrets, o.Published, o.Starved = nil, 0, false, false
+	o.Wait, o.Secrets, o.Published, o.Starved, o.OverShare = nil, 0, false, false, ""
 }

@@ -22,6 +22,8 @@ type Outcome struct {
 	// Starved is set if the command, or a part of it, has failed for lack of memory. A refusal by maxmemory is not
 	// meant.
 	Starved bool
+	// OverShare is the error of a command that did not fit into its database, or "".
+	OverShare ShareError
 }
 
 // Unfinished reports whether the command is waiting and must not be counted in the command statistics until the wait

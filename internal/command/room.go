@@ -1,6 +1,7 @@
 package command
 
 import (
+	"sigrun/internal/memory"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -9,12 +10,18 @@ import (
 // A command that lacks memory answers OOM and changes nothing. Its handler has two calls for that, Reserve and
 // ReplyFirst. The rest of this file is for the executor.
 
-// Reserve returns an OOM error if size more bytes would break the container's limit. Otherwise it keeps other commands
+// Reserve returns an OOM error if size more bytes would break the container's limit, or that of the database.
+// Otherwise it keeps other commands
 // from counting on them until the handler returns. Call it before allocating an amount that does not follow from the
 // length of the request, as in COPY.
 func (c *Ctx) Reserve(size int) error {
 	b := &c.meter.budget
 	if size > budget.FreeBytes && !c.Replayed() {
+		if c.Spec.Is(DenyOOM) {
+			if err := CheckShare(c, size, (*memory.Usage).Takes); err != nil {
+				return err
+			}
+		}
 		if b.Closed() {
 			*b = c.Settings.Memory.Open(0)
 		}

@@ -38,7 +38,8 @@ func (k pairsKind[K]) parse(in input) (stored, error) {
 		return stored{}, reason("argument must be pairs of a " + k.subject + " and its value")
 	}
 	pairs := map[K]int64{}
-	if old, _ := in.old.list.(map[K]int64); len(words) > 0 && !in.whole {
+	old, _ := in.old.list.(map[K]int64)
+	if len(words) > 0 && !in.whole {
 		maps.Copy(pairs, old)
 	}
 	for pair := range slices.Chunk(words, 2) {

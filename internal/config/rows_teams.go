@@ -70,6 +70,14 @@ func (l DatabaseLimits) Check(databases int, room int64) error {
 // DatabaseLimits returns the present limits.
 func (s *Store) DatabaseLimits() DatabaseLimits { return databaseLimitsOf(s.value) }
 
+// PolicyOf returns the value of MaxMemoryPolicy that applies to the keys of a database.
+func (s *Store) PolicyOf(db int) int64 {
+	if policy, has := s.ByDatabase(DatabaseMaxMemoryPolicy)[db]; has && s.ByDatabase(DatabaseMaxMemory)[db] > 0 {
+		return policy
+	}
+	return s.Int(MaxMemoryPolicy)
+}
+
 func databaseLimitsOf(value func(ID) stored) DatabaseLimits {
 	return DatabaseLimits{
 		MaxMemory: uint64(value(MaxMemory).num),

@@ -10,8 +10,8 @@ import (
 type Caller struct {
 	Local   bool // on this machine: by loopback, by a Unix socket, or the server itself
 	Loading bool // the data set is being loaded
-	// Group says that the values come from Preview on a group's leader. Each is whole, and replaces all pairs. They have
-	// been checked together there, and arrive one by one.
+	// Group says that the values come from Preview on a group's leader. Each is whole, and replaces all pairs. They
+	// have been checked together there, and arrive one by one.
 	Group bool
 }
 

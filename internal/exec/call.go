@@ -159,6 +159,7 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 	}
 	w.stats.Failed(c.Spec, err)
 	c.Outcome.Starved = c.Outcome.Starved || errors.Is(err, budget.ErrMemory)
+	c.Outcome.OverShare, _ = err.(command.ShareError)
 	if !errors.Is(err, command.ErrNoReply) {
 		c.W.Error(err.Error())
 	}

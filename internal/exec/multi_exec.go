@@ -165,6 +165,10 @@ func (x *multiExecutor) runAll(s *session.Session, queue *session.Queue) (cause 
 			reason, cause = x.w.explainShortage("transaction")
 			break
 		}
+		if c.Outcome.OverShare != "" && !acted {
+			cause = c.Outcome.OverShare
+			break
+		}
 		now := source.Mono()
 		x.w.stats.Finished(c, s, now.Sub(began))
 		x.w.stats.Replied(c, s, x.w.output.size()) // as in Valkey: EXEC's reply so far
@@ -207,7 +211,7 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
 	x.w.runHandler(x.frame, x.handlerFor(c))
-	if c.Outcome.Starved {
+	if c.Outcome.Starved || c.Outcome.OverShare != "" {
 		x.noteUnseen(c.Keys)
 	}
 	if x.w.stats.Auditing() {

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/sandbox"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory"
 	"sigrun/internal/memory/budget"
 )
 
@@ -142,6 +143,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return nil, errUnknownInScript
 	}
 	spec, err := command.Resolve(named, argv)
+	sc.w.tx.Select(sc.session.DB)
 	switch {
 	case spec == nil: // an unknown subcommand
 		return nil, err
@@ -150,14 +152,13 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	case spec.Is(command.NoScript) && !sc.allowedByDebug(spec, argv):
 		return spec, errNoScript
 	case sc.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed && sc.w.admission.NeedsRoom(spec):
-		err = command.ErrOOM
+		err = command.OOM(sc.w.tx)
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnlyScript
 	}
 	// In a cluster, admission may look at the keys.
 	sc.frame.begin(sc.session, spec, argv)
 	sc.frame.findKeys()
-	sc.w.tx.Select(sc.session.DB)
 	if err := checkLocked(&sc.frame.ctx); err != nil {
 		return spec, err
 	}
@@ -180,11 +181,31 @@ func (sc *Script) checkRoom(spec *command.Spec, argv [][]byte) error {
 	if spec.Any(command.DenyOOM | command.MayAddData) {
 		needed += size
 	}
+	if err := sc.checkShare(spec, size); err != nil {
+		return err
+	}
 	err := command.CheckRoom(&sc.frame.ctx, needed)
 	if err != nil {
 		sc.starve()
 	}
 	return err
+}
+
+// checkShare keeps a script from filling the memory of other databases. Its first write is refused a margin earlier
+// than the others, so that a script of an ordinary size is never left half done.
+func (sc *Script) checkShare(spec *command.Spec, size int) error {
+	c, stores := &sc.frame.ctx, spec.Is(command.DenyOOM)
+	switch {
+	case !sc.w.engine.Keyspace.Split():
+		return nil
+	case sc.Wrote() && stores:
+		return command.CheckShare(c, size, (*memory.Usage).Tolerates)
+	case sc.Wrote():
+		return nil
+	case stores && !sc.OOMAllowed && !sc.w.admission.Checked(): // it has selected another database
+		return command.CheckShare(c, size, (*memory.Usage).Accepts)
+	}
+	return command.CheckShare(c, size, (*memory.Usage).Takes)
 }
 
 // argumentBytes returns about how much memory a copy of argv takes.

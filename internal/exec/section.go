@@ -112,4 +112,7 @@ func (t *turn) keyStats() keyspace.Stats {
 }
 
 // resetKeyStats clears the worker's keyspace counters, such as hits and misses. The caller has locked all partitions.
-func (t *turn) resetKeyStats() { t.tx.Stats, t.statsAtStart = keyspace.Stats{}, keyspace.Stats{} }
+func (t *turn) resetKeyStats() {
+	t.tx.ResetStats()
+	t.statsAtStart = keyspace.Stats{}
+}

@@ -76,30 +76,6 @@ func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *f
 	return f
 }
 
-// MakeRoom implements admission.Worker. Notifications about evicted keys are delivered before the reply.
-func (w *worker) MakeRoom(r *admission.Request) (enough bool, wait *command.Wait) {
-	w.tx.Select(r.Session.DB)
-	enough, wait = w.engine.Evictor.Evict(&w.frame.ctx, w.sampler, needOf(r))
-	w.messages.mailbox.deliver()
-	return enough, wait
-}
-
-// needOf returns the size of a large request that may store its arguments, or else 0. As in Valkey, the commands that a
-// transaction has queued count too.
-func needOf(r *admission.Request) int64 {
-	if !r.Any(command.DenyOOM) && (!r.Spec.RunsScript() || r.Spec.Is(command.ReadOnly)) {
-		return 0
-	}
-	_, size := r.Session.Multi.Queued()
-	for _, arg := range r.Argv {
-		size += len(arg)
-	}
-	if size <= largeInput {
-		return 0
-	}
-	return int64(size)
-}
-
 // Authorize implements admission.Worker.
 func (w *worker) Authorize(r *admission.Request, db int, in acl.Context) (acl.Denial, bool) {
 	return w.acl.authorize(r.Session, r.Spec, r.Argv, db, in)
@@ -113,7 +89,7 @@ func (w *worker) NoRoom() bool { return w.engine.Limiter.NoRoom(w.engine.Host.Me
 
 // Strained implements admission.Worker.
 func (w *worker) Strained() bool {
-	usage := w.engine.Memory.Usage()
+	usage := w.tx.Share().Room.Usage()
 	return usage.Strained() && w.engine.Keyspace.Compression.Codec.Stats.Frames.Load() > 0
 }
 

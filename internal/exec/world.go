@@ -145,6 +145,7 @@ func (world *World) ResetStats() {
 	for _, w := range e.workers.Load() {
 		w.turn.resetKeyStats()
 	}
+	e.Keyspace.ResetUsage()
 	e.Keyspace.Forecast.ResetCounts()
 	e.Keyspace.Tier.ResetCounts()
 	e.Sessions.Counts.Reset()

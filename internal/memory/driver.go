@@ -8,15 +8,19 @@ import (
 	"sigrun/internal/base/event"
 )
 
-// DataLimit is the limit on a server's data. The zero value is no limit. It is safe for concurrent use.
+// DataLimit is the limit on a server's data, or on a share of it. The zero value is no limit. It is safe for concurrent
+// use.
 type DataLimit struct {
 	bytes  atomic.Int64 // the lowest of configured, frozenAt and what piece leaves
 	lowest atomic.Int64 // see Usage.Lowest
 	piece  atomic.Int64 // see Usage.Piece
 
-	mu                   sync.Mutex
-	configured, frozenAt int64
-	process              int64 // Limiter.Limit
+	configured atomic.Int64
+	elsewhere  atomic.Int64 // see Usage.Elsewhere
+
+	mu       sync.Mutex
+	frozenAt int64
+	process  int64 // Limiter.Limit
 }
 
 // Bytes returns the limit, or 0 for none.
@@ -24,13 +28,28 @@ func (d *DataLimit) Bytes() int64 { return d.bytes.Load() }
 
 // Configure sets the limit to l.DataLimit of the setting maxMemory, and reports whether that has changed.
 func (d *DataLimit) Configure(l *Limiter, maxMemory uint64) (changed bool) {
+	limit := l.DataLimit(maxMemory)
+	defer d.Forget()
+	return d.ConfigureShare(l, limit, limit)
+}
+
+// ConfigureShare is Configure for limit bytes out of whole, which may be 0 for any amount.
+func (d *DataLimit) ConfigureShare(l *Limiter, limit, whole int64) (changed bool) {
 	d.update(func() {
-		limit := l.DataLimit(maxMemory)
-		changed, d.configured, d.process = limit != d.configured, limit, l.Limit()
-		d.lowest.Store(Unlimited)
+		changed, d.process = d.configured.Swap(limit) != limit, l.Limit()
+		d.elsewhere.Store(max(whole-limit, 0))
+		if changed {
+			d.lowest.Store(Unlimited)
+		}
 	})
 	return changed
 }
+
+// Configured returns the limit without what Freeze and SetPiece take away.
+func (d *DataLimit) Configured() int64 { return d.configured.Load() }
+
+// Forget takes the present size of the data as its least; see Usage.Lowest. Call it when the data has been replaced.
+func (d *DataLimit) Forget() { d.lowest.Store(Unlimited) }
 
 // Freeze lowers the limit to a little above size, so that an overwrite evicts nothing. With 0, it lifts that again.
 func (d *DataLimit) Freeze(size int64) {
@@ -56,8 +75,11 @@ func (d *DataLimit) update(change func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	change()
-	capacity := capacityOf(d.process, d.piece.Load())
-	d.bytes.Store(min(d.configured, cmp.Or(d.frozenAt, Unlimited), cmp.Or(capacity, Unlimited)))
+	limit := min(d.configured.Load(), cmp.Or(d.frozenAt, Unlimited))
+	if d.process > 0 {
+		limit = min(limit, max(capacityOf(d.process, d.piece.Load())-d.elsewhere.Load(), limit/bestRatio))
+	}
+	d.bytes.Store(limit)
 }
 
 // Usage begins a snapshot of data of that size in the process of l.
@@ -68,7 +90,8 @@ func (d *DataLimit) Usage(l *Limiter, used int64) Usage {
 	}
 	return Usage{
 		Machine: l.Size(), Enforced: l.enforced.Load(), Room: l.Room(),
-		MaxMemory: d.Bytes(), Used: used, Lowest: min(lowest, used), Piece: d.piece.Load(),
+		MaxMemory: d.Bytes(), Elsewhere: d.elsewhere.Load(),
+		Used: used, Lowest: min(lowest, used), Piece: d.piece.Load(),
 	}
 }
 

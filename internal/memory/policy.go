@@ -76,7 +76,7 @@ func (u *Usage) Next(a *Attempt) (next, awaited Step) {
 		return Run, 0
 	case results[Evict] == Done: // evicting cold keys has only made room on the disk
 		return runOrWait(u.Disk == 0 || u.diskKeepsUp(a), Offload)
-	case a.Need > 0 && a.Need > u.MaxMemory+u.Margin() && !a.Caller.Replays():
+	case a.Need > 0 && a.Need > u.largestWrite() && !a.Caller.Replays():
 		return Refuse, 0 // before anything is evicted in vain
 	case results[Defragment] == Untried && u.mustDefragment(a.Caller):
 		return Defragment, 0
@@ -104,6 +104,15 @@ func (u *Usage) Next(a *Attempt) (next, awaited Step) {
 		return Run, 0
 	}
 	return Refuse, 0
+}
+
+// largestWrite returns the size of the largest value that can be stored. As in Valkey, that may exceed the limit of a
+// whole server.
+func (u *Usage) largestWrite() int64 {
+	if u.Share {
+		return u.MaxMemory
+	}
+	return u.MaxMemory + u.Margin()
 }
 
 func runOrWait(mayRun bool, awaited Step) (Step, Step) {
@@ -148,7 +157,7 @@ func (u *Usage) mayEvict(a *Attempt) bool {
 	case !u.Evicts():
 		return false
 	case a.Caller == CacheLoader:
-		return !u.mayCompress() && u.Short() && u.Used > capacityOf(u.Machine, u.Piece)
+		return !u.mayCompress() && u.Short() && u.Used+u.Elsewhere > capacityOf(u.Machine, u.Piece)
 	case a.Caller == Reserver:
 		return a.Results[Compress] != Working || !u.mayCompress()
 	}

@@ -15,6 +15,7 @@ type Usage struct {
 	Room     int64 // see Limiter.Room
 
 	MaxMemory int64 // the limit on data, at which maxmemory-policy applies; 0 for none
+	Elsewhere int64 // the limits of the other shares, if MaxMemory is that of one; see shares.go
 	Used      int64 // the data
 	Lowest    int64 // the least that Used has been since MaxMemory was set
 	Reserved  int64 // the part of MaxMemory that is being freed for a waiting write
@@ -23,6 +24,7 @@ type Usage struct {
 	Disk      int64 // how much more of the data the tier can take
 	DiskBatch int64 // how much the tier takes at a time; 0 without a tier
 
+	Share    bool // the data is a part of what the server holds
 	Cache    bool // maxmemory-policy evicts keys
 	Volatile bool // it evicts only keys that expire
 	Ignored  bool // the server is a replica that leaves eviction to its primary
@@ -55,7 +57,11 @@ func (u *Usage) beyond(excess int64) int64 {
 	if !u.Enforced {
 		return excess
 	}
-	return min(excess, capacityOf(u.Machine, u.Piece)+reserveOf(u.Machine)-u.MaxMemory)
+	left := capacityOf(u.Machine, u.Piece) + reserveOf(u.Machine) - u.MaxMemory - u.Elsewhere
+	if u.Elsewhere > 0 { // all shares may exceed their limits at once
+		left = max(int64(float64(left)*float64(u.MaxMemory)/float64(u.MaxMemory+u.Elsewhere)), 0)
+	}
+	return min(excess, left)
 }
 
 // CostOfPiece returns by how much MaxMemory falls if the data gets a piece of that size.
@@ -63,12 +69,12 @@ func (u *Usage) CostOfPiece(size int64) int64 {
 	if !u.Enforced {
 		return 0
 	}
-	return max(u.MaxMemory-capacityOf(u.Machine, size), 0)
+	return max(u.MaxMemory+u.Elsewhere-capacityOf(u.Machine, size), 0)
 }
 
 // LimitedByPiece reports whether MaxMemory is lower than it would be without Piece.
 func (u *Usage) LimitedByPiece() bool {
-	return u.Enforced && u.Piece > reserveOf(u.Machine) && u.MaxMemory == capacityOf(u.Machine, u.Piece)
+	return u.Enforced && u.Piece > reserveOf(u.Machine) && u.MaxMemory+u.Elsewhere == capacityOf(u.Machine, u.Piece)
 }
 
 // Margin returns by how much the data may exceed MaxMemory while something catches up.

@@ -113,7 +113,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 		},
 		Compress: s.Config.Bool(config.RDBCompression),
 		Checksum: s.Config.Bool(config.RDBChecksum),
-		Access:   *t.Access(),
+		Access:   t.Clocks(),
 
 		Functions: s.libraries.Sources(),
 	}

@@ -93,7 +93,7 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 	case f.noCluster && c.Config.Bool(config.ClusterEnabled):
 		return command.ReplyError("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	case !f.noWrites && !f.allowOOM && checker.OutOfMemory():
-		return command.ErrOOM
+		return command.OOM(c.Tx)
 	case readOnly && !f.noWrites:
 		return command.ReplyError("ERR Can not execute a script with write flag using *_ro command.")
 	}

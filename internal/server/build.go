@@ -76,16 +76,18 @@ func (s *Server) buildStorage() (err error) {
 	s.housekeeper.gc = newCollector(s.ks, s.limiter)
 	meter := &processMeter{s: s.core, cgroup: newCgroupReader()}
 	s.limiter.Measure, s.limiter.Release = meter.measure, s.release
-	if err := cmp.Or(s.configureLimiter(), s.tier.configure()); err != nil {
+	if err := cmp.Or(s.configureLimiter(), s.checkDatabaseLimits(), s.tier.configure()); err != nil {
 		return errors.Join(err, s.closeStorage())
 	}
 	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: event.NewWakeup()}
-	s.ks.Space().WatchPieces(s.evictor.limit.SetPiece)
+	s.ks.Space().WatchPieces(s.evictor.setPiece)
 	s.evictor.reclaimer = defrag.New(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.toleratedGaps)
-	s.evictor.compressor = compress.New(compress.Options{
+	s.evictor.compression = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
-		Usage: s.evictor.usage, OwnProcess: s.opt.OwnProcess,
+		Size: func() int64 { return cmp.Or(s.evictor.limit.Bytes(), s.limiter.Size()) }, OwnProcess: s.opt.OwnProcess,
 	})
+	s.evictor.offloading = s.tier.newOffloader()
+	s.evictor.setUp(s.ks.Rest)
 	s.walker = &prefixes.Walker{
 		Keyspace: s.ks,
 		SizeOf: func(o value.Object) (size int) {
@@ -214,13 +216,10 @@ func (s *Server) buildServices() {
 	})
 	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
-	s.evictor.offloader = s.tier.start(func() int64 {
-		reserved, _ := s.evictor.reservations.current()
-		return s.evictor.limit.Bytes() - reserved
-	})
+	s.tier.start(s.evictor.offloading)
 	s.ks.Reclaim, s.ks.Relieve, s.ks.FitsPiece = s.evictor.makeRoomForReplay, s.evictor.relieve, s.limiter.FitsPiece
 	s.evictor.reclaimer.Start()
-	s.evictor.compressor.Start(s.evictor.reclaimer.Settle)
+	s.evictor.compression.Start(s.evictor.reclaimer.Settle)
 	s.governor = s.newGovernor()
 	s.limiter.Tightened = s.governor.Tightened
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)

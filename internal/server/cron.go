@@ -13,7 +13,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/hotkeys"
@@ -208,8 +207,8 @@ func (k *housekeeper) sample(now clock.Mono) {
 	h.Rates.ReplOut.Add(int64(replOut), now)
 	h.Rates.Turns.Add(int64(turns), now)
 	h.Rates.Busy.Add(busy, now)
-	k.evictor.compressor.Check(calls)
-	if o := k.evictor.offloader; o != nil {
+	k.evictor.compression.Check(calls)
+	if o := k.evictor.offloading; o != nil {
 		o.Check(calls)
 	}
 	k.evictor.watch()
@@ -334,41 +333,6 @@ func (k *housekeeper) searchLargeKeys() {
 			k.callsAtSearch, k.nextSearchAt = calls, began.Add(searchPause)
 			return
 		}
-	}
-}
-
-// evict finishes the evictions that commands had no time for, and frees the memory that a waiting write has reserved.
-// It waits only if there is such a reservation. Otherwise it leaves the rest to the
-// next command or round.
-func (k *housekeeper) evict() {
-	reserved, caller := k.evictor.reservations.take(), memory.Housekeeper
-	if reserved {
-		caller = memory.Reserver
-	}
-	expiredOrEvicted := false
-	last := memory.Verdict{Step: memory.Run, Behind: true}
-	aging := &k.s.ks.Manager.Aging
-	var age thread.Age
-	for last.Behind || last.Step == memory.Wait && reserved {
-		if last.Awaited == memory.Evict {
-			aging.Refused(&age) // slow commands that overlap must not starve the write
-		}
-		if last.Step == memory.Wait {
-			last.Until.Await()
-		}
-		slice := func(tx *keyspace.Txn) { last = k.evictor.slice(tx, k.sampler, caller) }
-		expiredOrEvicted = k.do(slice) || expiredOrEvicted
-		if last.Awaited != memory.Evict {
-			aging.Served(&age)
-		}
-	}
-	if expiredOrEvicted {
-		k.s.engine.Durability.Flush()
-	}
-	if reserved {
-		failed := k.evictor.reservationFailed(last)
-		// Eviction leaves free blocks that are still resident, but too small for a large value.
-		k.evictor.reclaimer.Purge(func() { k.evictor.reservations.end(failed) })
 	}
 }
 

@@ -1,8 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"math"
+	"strconv"
+	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
@@ -18,85 +20,77 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// evictor keeps the data within its limit. It asks package memory on behalf of commands, replays and the housekeeper,
-// and has the means to do what that says (means.go).
+// evictor keeps the data within its limits. It asks package memory on behalf of commands, replays and the housekeeper,
+// for one share at a time (shares.go), and has the means to do what that says (means.go).
 type evictor struct {
 	s     *core
-	limit memory.DataLimit
+	limit memory.DataLimit // of all shares together
 	loops int64
 	kick  event.Wakeup // wakes the housekeeper
 
-	loggedPiece int64 // the largest that watch has logged
+	waking sync.Mutex
+	woken  []*share // guarded by waking
 
-	reservations reservations
-	offloader    *offload.Offloader // nil without a tier
-	compressor   *compress.Compressor
-	reclaimer    *defrag.Reclaimer
+	piece       atomic.Int64 // the largest
+	loggedPiece int64        // the largest that watch has logged
+	charging    sync.Mutex   // held to charge pieces; any allocation may take it
+
+	dividing sync.Mutex // held to change the limits of the shares
+	whole    int64      // the limit that they divide
+
+	offloading  *offload.Offloader // nil without a tier
+	compression *compress.Compressor
+	reclaimer   *defrag.Reclaimer
 }
 
-// budgetPart limits the memory that all loops together may allocate without publishing it to maxmemory/budgetPart. That
-// is how far one loop's view of the memory in use can be off while others are writing; see keyspace/usage.go.
+// budgetPart limits the memory that all loops together may allocate without publishing it to 1/budgetPart of the lowest
+// limit. That is how far one loop's view of the memory in use can be off while others are writing; see
+// keyspace/usage.go.
 const budgetPart = 1000
-
-// configure applies the settings. The caller has locked all partitions, or no client is served yet.
-func (v *evictor) configure() {
-	cfg := v.s.opt.Config
-	limit := v.s.dataLimit()
-	v.s.ks.SetPolicy(policies[cfg.Int(config.MaxMemoryPolicy)], int(cfg.Int(config.MaxMemorySamples)),
-		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
-	changed := v.limit.Configure(v.s.limiter, cfg.Uint(config.MaxMemory))
-	v.compressor.Configure(limit > 0)
-	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
-	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
-	v.updateForecast()
-	if changed && uint64(limit) != cfg.Uint(config.MaxMemory) {
-		v.s.opt.Logf(logs.Notice, "The memory limit of %d MB leaves %d MB for data. Beyond that, maxmemory-policy "+
-			"applies.", v.s.limiter.Limit()>>20, limit>>20)
-	}
-	if used := v.s.host.Meter.Limited(); limit > 0 && used-v.tierCredit() > limit {
-		if changed && uint64(limit) == cfg.Uint(config.MaxMemory) {
-			v.s.opt.Logf(logs.Warning,
-				"WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
-					"This will result in key eviction and/or the inability to accept new write commands depending "+
-					"on the maxmemory-policy.", limit, used)
-		}
-		v.wake()
-	}
-}
 
 // dataLimit returns maxmemory, or what the memory limit leaves for data if that is less. It is 0 if neither is set.
 func (s *core) dataLimit() int64 { return s.limiter.DataLimit(s.opt.Config.Uint(config.MaxMemory)) }
 
 // freeze implements memory.GovernorOptions.FreezeData.
 func (v *evictor) freeze(frozen bool) {
-	var size int64
+	freeze := func(limit *memory.DataLimit, size int64) {
+		if !frozen {
+			size = 0
+		}
+		limit.Freeze(size)
+	}
+	size := v.s.host.Meter.Limited()
 	if frozen {
-		size = v.s.host.Meter.Limited()
 		v.s.engine.ClientLog.Logf(logs.Warning, "Memory is short, and nothing can be dropped. The data cannot grow "+
 			"beyond its %d MB, with %d clients connected. Raise the memory limit of %d MB.",
 			size>>20, v.s.engine.Sessions.Counts.Clients.Load(), v.s.limiter.Limit()>>20)
 	}
-	v.limit.Freeze(size)
+	freeze(&v.limit, size)
+	for _, keys := range v.s.ks.Shares() {
+		freeze(&keys.Limit, max(shareOf(keys).used(), memory.FreeBytes))
+	}
 }
 
-// policies has the keyspace's policy for each value of maxmemory-policy.
-var policies = [...]eviction.Policy{
-	config.EvictNothing:        eviction.NoEviction,
-	config.EvictVolatileLRU:    eviction.VolatileLRU,
-	config.EvictVolatileLRM:    eviction.VolatileLRM,
-	config.EvictVolatileLFU:    eviction.VolatileLFU,
-	config.EvictVolatileRandom: eviction.VolatileRandom,
-	config.EvictVolatileTTL:    eviction.VolatileTTL,
-	config.EvictAllKeysLRU:     eviction.AllKeysLRU,
-	config.EvictAllKeysLRM:     eviction.AllKeysLRM,
-	config.EvictAllKeysLFU:     eviction.AllKeysLFU,
-	config.EvictAllKeysRandom:  eviction.AllKeysRandom,
-
-	config.EvictVolatileAdaptive: eviction.VolatileAdaptive,
-	config.EvictAllKeysAdaptive:  eviction.AllKeysAdaptive,
+// wake has the housekeeper make room in s.
+func (s *share) wake() {
+	s.waking.Lock()
+	defer s.waking.Unlock()
+	if !s.behind {
+		s.behind, s.woken = true, append(s.woken, s)
+	}
+	s.kick.Raise()
 }
 
-func (v *evictor) wake() { v.kick.Raise() }
+// takeBehind returns the shares that wake has been called for. A write may wait in one that has been dissolved since.
+func (v *evictor) takeBehind() (shares []*share) {
+	v.waking.Lock()
+	defer v.waking.Unlock()
+	shares, v.woken = v.woken, nil
+	for _, s := range shares {
+		s.behind = false
+	}
+	return shares
+}
 
 const (
 	// limitsWait are the states in which the limits are not enforced. An eviction is a write. It would advance the feed
@@ -112,16 +106,28 @@ func (v *evictor) ignored() bool {
 	return v.s.engine.State.Any(state.Replica) && (cfg.Bool(config.ReplicaIgnoreMaxMemory) || cfg.InGroup())
 }
 
-// roleChanged makes a promoted replica obey the limit that it may have ignored. The caller has
-// locked all partitions.
+// isOver reports whether s holds more than its limit and its part of the tier allow.
+func (s *share) isOver() bool {
+	limit := s.keys.Limit.Bytes()
+	return limit > 0 && s.used()-s.tierCredit() > limit
+}
+
+// roleChanged makes a promoted replica obey the limits that it may have ignored. The caller has locked all partitions.
 func (v *evictor) roleChanged() {
-	limit, used := v.limit.Bytes(), v.s.host.Meter.Limited()
-	if limit == 0 || used-v.tierCredit() <= limit || v.ignored() {
-		return
+	v.followShares()
+	for _, keys := range v.s.ks.Shares() {
+		s := shareOf(keys)
+		if !s.isOver() || v.ignored() {
+			continue
+		}
+		who, setting := "This server", "maxmemory"
+		if keys.DB >= 0 {
+			who, setting = "Database "+strconv.Itoa(keys.DB), "database-maxmemory"
+		}
+		v.s.opt.Logf(logs.Notice, "%s uses %d bytes, more than its %s of %d. "+
+			"It evicts keys or refuses writes, as maxmemory-policy says.", who, s.used(), setting, keys.Limit.Bytes())
+		s.wake()
 	}
-	v.s.opt.Logf(logs.Notice, "This server uses %d bytes, more than its maxmemory of %d. "+
-		"It evicts keys or refuses writes, as maxmemory-policy says.", used, limit)
-	v.wake()
 }
 
 // Evict implements exec.Evictor.
@@ -129,8 +135,9 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (
 	if v.s.engine.State.Any(limitsWait) || v.ignored() {
 		return true, nil
 	}
-	if need == 0 && v.isQuiet(c.Tx) {
-		v.markWithinLimit()
+	s := shareOf(c.Tx.Share())
+	if need == 0 && s.isQuiet(c.Tx) {
+		s.markLimit(false)
 		return true, nil
 	}
 	caller := memory.Reader
@@ -142,17 +149,13 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (
 		defer c.Tx.ForgetFirst()
 	}
 	if need >= offheap.PieceUnit {
-		u := v.usage()
+		u := s.usage()
 		need += u.CostOfPiece(largestPiece(c))
 	}
-	verdict := memory.MakeRoom(v, helper{c.Tx, sampler}, caller, need)
-	if verdict.Over {
-		v.markOverLimit()
-	} else {
-		v.markWithinLimit()
-	}
+	verdict := memory.MakeRoom(s, helper{c.Tx, sampler}, caller, need)
+	s.markLimit(verdict.Over)
 	if verdict.Behind {
-		v.wake()
+		s.wake()
 	}
 	switch {
 	case verdict.Step != memory.Wait:
@@ -181,21 +184,54 @@ func largestPiece(c *command.Ctx) int64 {
 }
 
 // isQuiet reports whether the policy has nothing to decide. Most commands get no further, and need no snapshot.
-func (v *evictor) isQuiet(tx *keyspace.Txn) bool {
-	return v.s.host.Meter.LimitedFor(tx) <= v.limit.Bytes() && !v.reservations.pending() && !v.reclaimer.Grown()
+func (s *share) isQuiet(tx *keyspace.Txn) bool {
+	limit := s.keys.Limit.Bytes()
+	return limit == 0 || s.usedFor(tx) <= limit && !s.reservations.pending() && !s.reclaimer.Grown()
 }
 
 // makeRoomForReplay implements keyspace.Keyspace.Reclaim.
 func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller, need int64) (full bool) {
-	if v.limit.Bytes() == 0 {
+	if !v.s.engine.State.Any(state.MemoryLimit) {
 		return false
 	}
-	h := helper{tx: tx}
 	v.s.limiter.Poll()
 	if v.s.engine.State.Any(state.Loading) {
-		v.limit.Admit(v.s.host.Meter.LimitedFor(tx))
+		v.limit.Admit(v.s.host.Meter.Limited() + tx.Usage.Unpublished())
 	}
-	u := v.Usage(h)
+	selected, isPiece := tx.Share(), need >= offheap.PieceUnit
+	if isPiece && v.s.ks.Split() { // nobody knows yet to which database it will belong
+		for _, keys := range v.s.ks.Shares() {
+			keys.Limit.SetPiece(v.piece.Load())
+		}
+		defer v.chargePieces()
+	}
+	if !tx.HasFirst() || isPiece { // a loader writes to one database at a time, but a stream to any
+		for _, keys := range v.s.ks.Shares() {
+			if s := shareOf(keys); keys != selected && s.mayBeFull() {
+				s.makeRoomForReplay(tx, caller, 0)
+			}
+		}
+	}
+	full = shareOf(selected).makeRoomForReplay(tx, caller, need)
+	if isPiece && !v.s.limiter.FitsPiece(need) { // compression leaves gaps, where no piece fits
+		v.reclaimer.Defragment(tx, offheap.PieceUnit, math.MaxInt64)
+		v.reclaimer.ReturnPages(0, math.MaxInt64)
+	}
+	return full
+}
+
+// mayBeFull is a cheap test for whether a replay may have to take any step in s.
+func (s *share) mayBeFull() bool { return s.used() > s.keys.Limit.Bytes()/2 }
+
+func (s *share) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller, need int64) (full bool) {
+	if s.keys.Limit.Bytes() == 0 {
+		return false
+	}
+	if s.s.engine.State.Any(state.Loading) {
+		s.keys.Limit.Admit(s.usedFor(tx))
+	}
+	h := helper{tx: tx}
+	u := s.Usage(h)
 	mayEvict := caller == memory.CacheLoader && u.Evicts() && u.Short()
 	switch {
 	case mayEvict:
@@ -204,90 +240,87 @@ func (v *evictor) makeRoomForReplay(tx *keyspace.Txn, caller memory.Caller, need
 		caller = memory.Loader
 	}
 	if u.Short() && u.Strained() && !mayEvict {
-		v.compressor.Rescue()
+		s.compressor.Rescue()
 	}
-	full = memory.MakeRoom(v, h, caller, need).Full
-	if need >= offheap.PieceUnit && !v.s.limiter.FitsPiece(need) { // compression leaves gaps, where no piece fits
-		v.reclaimer.Defragment(tx, offheap.PieceUnit, math.MaxInt64)
-		v.reclaimer.ReturnPages(0, math.MaxInt64)
-	}
-	return full
+	return memory.MakeRoom(s, h, caller, need).Full
 }
 
 // relieve implements keyspace.Keyspace.Relieve.
 func (v *evictor) relieve(tx *keyspace.Txn) (strained bool) {
-	if v.limit.Bytes() == 0 {
+	s := shareOf(tx.Share())
+	if s.keys.Limit.Bytes() == 0 {
 		return false
 	}
 	v.s.limiter.Poll()
-	u := v.Usage(helper{tx: tx})
+	u := s.Usage(helper{tx: tx})
 	if u.Short() {
 		v.reclaimer.AssistHeld(tx)
 	}
-	return u.Strained() && v.compressor.Enabled()
+	return u.Strained() && s.compressor.Enabled()
 }
 
 // EvictFirst implements exec.Evictor.
 func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
+	s := shareOf(c.Share)
 	// While keys are evicted for another write, the room does not show the freed memory yet.
-	otherEnded := v.reservations.ended.Next()
-	if v.reservations.pending() {
+	otherEnded := s.reservations.ended.Next()
+	if s.reservations.pending() {
 		return otherEnded
 	}
-	usage := v.usage()
-	besideKeys := usage.Used - v.s.ks.Used()
-	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.ValueBytes) {
+	usage := s.usage()
+	if !usage.FitsAfterEviction(c.Bytes, s.besideKeys()+c.ValueBytes) {
 		return event.Event{}
 	}
-	ended := v.reservations.add(c)
-	v.wake()
+	ended := s.reservations.add(c)
+	s.wake()
 	return ended
 }
 
 // reservationFailed reports whether the active reservation cannot be satisfied. last is the last verdict on it.
-func (v *evictor) reservationFailed(last memory.Verdict) bool {
+func (s *share) reservationFailed(last memory.Verdict) bool {
 	// Another write may have used the freed memory since, but its data can be evicted too.
 	hadRoom := last.Step == memory.Run
-	mayGetRoom := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
-	usage := v.usage()
+	mayGetRoom := s.keys.PendingFrees() > 0 || s.s.engine.State.Any(state.Paused|state.WritesHeld)
+	usage := s.usage()
 	return !hadRoom && !mayGetRoom && usage.Reserved > usage.Spare()
 }
 
 // slice frees memory for one of the housekeeper's time slices.
-func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor, caller memory.Caller) memory.Verdict {
-	if v.s.engine.State.Any(limitsWait) || v.ignored() {
+func (s *share) slice(tx *keyspace.Txn, sampler *keyspace.Evictor, caller memory.Caller) memory.Verdict {
+	if s.s.engine.State.Any(limitsWait) || s.ignored() || s.keys.Dissolved() {
 		return memory.Verdict{Step: memory.Refuse}
 	}
-	return memory.MakeRoom(v, helper{tx, sampler}, caller, 0)
+	return memory.MakeRoom(s, helper{tx, sampler}, caller, 0)
 }
 
-// markOverLimit notes that a command could not bring memory back within the limit. INFO reports the time from then
-// until the next call of within. While eviction keeps up, neither function reads the clock or writes anything.
-func (v *evictor) markOverLimit() {
-	if since := &v.s.host.Cycle.EvictionSince; since.Load() == 0 {
-		since.CompareAndSwap(0, v.s.opt.Clock.Mono())
+// markLimit notes whether a command has failed to bring the data back within maxmemory, for the times in INFO. While
+// eviction keeps up, it neither reads the clock nor writes anything.
+func (s *share) markLimit(over bool) {
+	cycle := &s.s.host.Cycle
+	switch from := cycle.EvictionSince.Load(); {
+	case s.keys.DB >= 0:
+	case over && from == 0:
+		cycle.EvictionSince.CompareAndSwap(0, s.s.opt.Clock.Mono())
+	case !over && from != 0 && cycle.EvictionSince.CompareAndSwap(from, 0):
+		cycle.EvictionNanos.Add(int64(max(s.s.opt.Clock.Mono().Sub(from), 0)))
 	}
 }
 
-func (v *evictor) markWithinLimit() {
-	since := &v.s.host.Cycle.EvictionSince
-	if from := since.Load(); from != 0 && since.CompareAndSwap(from, 0) {
-		v.s.host.Cycle.EvictionNanos.Add(int64(max(v.s.opt.Clock.Mono().Sub(from), 0)))
-	}
-}
-
-// watch runs several times a second. It notices when memory crosses the limit, in either direction,
-// while no commands run.
+// watch runs several times a second. It notices when memory crosses a limit, in either direction, while no commands
+// run.
 func (v *evictor) watch() {
 	if u := v.usage(); u.Piece > v.loggedPiece && u.LimitedByPiece() && !u.Ignored {
 		v.loggedPiece = u.Piece
 		v.s.opt.Logf(logs.Notice, "A large element, path, key or JSON document needs room for its copies. "+
 			"While it exists, maxmemory-policy applies from %d MB of data.", u.MaxMemory>>20)
 	}
-	switch limit := v.limit.Bytes(); {
-	case limit == 0 || v.s.host.Meter.Limited() <= limit:
-		v.markWithinLimit()
-	case v.s.ks.Policy() != eviction.NoEviction:
-		v.wake()
+	v.followShares()
+	for _, keys := range v.s.ks.Shares() {
+		switch s, limit := shareOf(keys), keys.Limit.Bytes(); {
+		case limit == 0 || s.used() <= limit:
+			s.markLimit(false)
+		case keys.Policy() != eviction.NoEviction:
+			s.wake()
+		}
 	}
 }

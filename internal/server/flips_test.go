@@ -75,7 +75,7 @@ func (v *vault) load(file []byte, checksum bool, helpers int) error {
 func (v *vault) use() {
 	for _, commands := range []bool{false, true} {
 		o := snapshot.Options{
-			Header: rdb.Header{Version: rdb.Version}, Access: *v.tx.Access(), Keyspace: v.ks, Compress: true,
+			Header: rdb.Header{Version: rdb.Version}, Access: v.tx.Clocks(), Keyspace: v.ks, Compress: true,
 		}
 		var c *keyspace.Snapshot
 		v.all(func() {

@@ -8,11 +8,12 @@ import (
 
 // updateForecast passes the cache's size and policy to the hit ratio forecast. It disables the forecast if the server
 // evicts nothing. That includes most replicas, which see their primary's evictions as deletions. It also disables it if
-// there are cold values, because maxmemory then does not determine the size of the cache.
+// there are cold values or databases with their own memory, because maxmemory then does not determine the size of the
+// cache.
 func (v *evictor) updateForecast() {
 	ks := v.s.ks
-	c := forecast.Cache{Policy: ks.Policy(), Limit: v.limit.Bytes()}
-	if c.Limit == 0 || c.Policy == eviction.NoEviction || v.ignored() || ks.Tier.InUse() {
+	c := forecast.Cache{Policy: ks.Rest.Policy(), Limit: v.limit.Bytes()}
+	if c.Limit == 0 || c.Policy == eviction.NoEviction || v.ignored() || ks.Tier.InUse() || ks.Split() {
 		ks.Forecast.Follow(forecast.Cache{})
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"net"
+	"slices"
 
 	"sigrun/internal/acl"
 	"sigrun/internal/admin/aclcmd"
@@ -22,6 +23,7 @@ import (
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
 
@@ -48,14 +50,15 @@ func (s *Server) openSharding() {
 // shardLimit returns about how much data fits into the server. There is no limit without maxmemory, or with a disk
 // tier, which frees memory by offloading. It implements sharding.Options.Limit.
 func (s *Server) shardLimit() shards.Limit {
-	usage, policy := s.pool.Usage(), s.ks.Policy()
+	usage := s.pool.Usage()
 	if usage.MaxMemory == 0 || s.tier.store != nil {
 		return shards.Limit{}
 	}
+	keepsKeys := func(s *keyspace.Share) bool { return s.Policy() == eviction.NoEviction || s.Policy().Volatile() }
 	overhead := max(usage.Used-s.ks.Used(), 0)
 	return shards.Limit{
 		Capacity: max(usage.MaxMemory-overhead, shards.NoRoom),
-		Evicts:   policy != eviction.NoEviction && !policy.Volatile(),
+		Evicts:   !slices.ContainsFunc(s.ks.Shares(), keepsKeys),
 	}
 }
 

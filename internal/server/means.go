@@ -14,7 +14,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// This file implements memory.Means: it measures the server, and carries out the steps that the policy chooses.
+// This file implements memory.Means: it measures a share of the data, and carries out the steps that the policy
+// chooses.
 
 // helper is the thread that takes steps. It holds the worker lock of tx, but no partition.
 type helper struct {
@@ -22,21 +23,44 @@ type helper struct {
 	sampler *keyspace.Evictor // picks the keys to evict; nil if the caller never evicts
 }
 
+// usage measures all shares together.
+func (v *evictor) usage() memory.Usage {
+	if !v.s.ks.Split() {
+		return shareOf(v.s.ks.Rest).usage()
+	}
+	u := v.limit.Usage(v.s.limiter, v.s.host.Meter.Limited())
+	u.Ignored = v.ignored()
+	return u
+}
+
+// besideKeys is what counts in s, but belongs to no database.
+func (s *share) besideKeys() int64 {
+	if s.keys.DB >= 0 {
+		return 0
+	}
+	return s.s.host.Meter.BesideKeys()
+}
+
+func (s *share) used() int64 { return s.keys.Used() + s.besideKeys() }
+
+// usedFor includes the changes that tx has not published yet. Only the owner of tx may call it.
+func (s *share) usedFor(tx *keyspace.Txn) int64 { return s.used() + s.keys.Unpublished(tx) }
+
 // usage is Usage for any goroutine.
-func (v *evictor) usage() memory.Usage { return v.usageAt(v.s.host.Meter.Limited()) }
+func (s *share) usage() memory.Usage { return s.usageAt(s.used()) }
 
 // Usage implements memory.Means.
-func (v *evictor) Usage(h helper) memory.Usage { return v.usageAt(v.s.host.Meter.LimitedFor(h.tx)) }
+func (s *share) Usage(h helper) memory.Usage { return s.usageAt(s.usedFor(h.tx)) }
 
 // usageAt needs used to be read before the reservation, so that a write does not count both as reserved and as stored.
-func (v *evictor) usageAt(used int64) memory.Usage {
-	u, policy := v.limit.Usage(v.s.limiter, used), v.s.ks.Policy()
-	u.Reserved, _ = v.reservations.current()
-	u.Cache, u.Volatile, u.Ignored = policy != eviction.NoEviction, policy.Volatile(), v.ignored()
-	u.Grown, u.Compressible = v.reclaimer.Grown(), v.compressor.Compressible(&u)
-	u.Crowded = v.s.ks.Compression.Expansion.Crowded()
-	if v.offloader != nil {
-		u.Disk, u.DiskBatch = v.tierCredit(), v.offloader.BatchSize()
+func (s *share) usageAt(used int64) memory.Usage {
+	u, policy := s.keys.Limit.Usage(s.s.limiter, used), s.keys.Policy()
+	u.Reserved, _ = s.reservations.current()
+	u.Cache, u.Volatile, u.Ignored = policy != eviction.NoEviction, policy.Volatile(), s.ignored()
+	u.Grown, u.Compressible = s.reclaimer.Grown(), s.compressor.Compressible(&u)
+	u.Share, u.Crowded = s.s.ks.Split(), s.keys.Room.Crowded()
+	if s.offloader != nil {
+		u.Disk, u.DiskBatch = s.tierCredit(), s.offloader.BatchSize()
 	}
 	return u
 }
@@ -44,51 +68,51 @@ func (v *evictor) usageAt(used int64) memory.Usage {
 // tierCredit returns how many more bytes can be offloaded to the disk tier, or 0 without a tier. The offloader never
 // fills the last batch of disk space. Ordinary writes may exceed maxmemory by that much, but a reservation needs its
 // full amount, so one batch is subtracted while a reservation is pending.
-func (v *evictor) tierCredit() int64 {
+func (s *share) tierCredit() int64 {
 	switch {
-	case v.offloader == nil:
+	case s.offloader == nil:
 		return 0
-	case v.reservations.pending():
-		return max(v.offloader.Available()-v.offloader.BatchSize(), 0)
+	case s.reservations.pending():
+		return max(s.offloader.Available()-s.offloader.BatchSize(), 0)
 	}
-	return v.offloader.Available()
+	return s.offloader.Available()
 }
 
 // Free implements memory.Means.
-func (v *evictor) Free(h helper, step memory.Step, c memory.Caller, goal int64, hurry bool) memory.Result {
+func (s *share) Free(h helper, step memory.Step, c memory.Caller, goal int64, hurry bool) memory.Result {
 	switch {
 	case step == memory.Defragment:
-		v.reclaimer.Assist(h.tx, v.timeFor(c, true), c.Replays() && v.s.limiter.Exhausted())
+		s.reclaimer.Assist(h.tx, s.timeFor(c, true), c.Replays() && s.s.limiter.Exhausted())
 		return memory.Done
 	case step == memory.Compress:
-		return v.compress(h, c, goal, hurry)
+		return s.compress(h, c, goal, hurry)
 	case step == memory.Evict:
-		return v.evict(h, c, goal)
+		return s.evict(h, c, goal)
 	case c.Replays():
-		v.offloader.MakeRoom(h.tx)
+		s.offloader.MakeRoom(h.tx)
 	default:
-		v.offloader.Wake()
+		s.offloader.Wake()
 	}
 	return memory.Working
 }
 
 // Progress implements memory.Means.
-func (v *evictor) Progress(h helper, step memory.Step, goal int64) event.Event {
+func (s *share) Progress(h helper, step memory.Step, goal int64) event.Event {
 	switch step {
 	case memory.Evict:
 		return h.sampler.Stall
 	case memory.Compress:
-		return v.compressor.Search(goal)
+		return s.compressor.Search(goal)
 	}
-	defer v.offloader.Wake()
-	return v.offloader.Progress()
+	defer s.offloader.Wake()
+	return s.offloader.Progress()
 }
 
 // Await implements memory.Means.
-func (v *evictor) Await(h helper, e event.Event) {
+func (s *share) Await(h helper, e event.Event) {
 	h.tx.Usage.Publish()
 	h.tx.Locks.WithoutWorkerLock(e.Await)
-	v.s.limiter.Poll()
+	s.s.limiter.Poll()
 }
 
 // toleratedGaps adds the scratch heaps of commands, which the keyspace counts as fragmentation.
@@ -127,39 +151,39 @@ func (v *evictor) timeFor(c memory.Caller, hurry bool) time.Duration {
 }
 
 // compress takes the step memory.Compress. A replay turns to the tier once a search has found nothing more in memory.
-func (v *evictor) compress(h helper, c memory.Caller, goal int64, hurry bool) memory.Result {
-	result := v.compressor.Shrink(h.tx, c, goal, v.timeFor(c, hurry))
-	if !c.Replays() || v.offloader == nil || !v.compressor.Exhausted() {
+func (s *share) compress(h helper, c memory.Caller, goal int64, hurry bool) memory.Result {
+	result := s.compressor.Shrink(h.tx, c, goal, s.timeFor(c, hurry))
+	if !c.Replays() || s.offloader == nil || !s.compressor.Exhausted() {
 		return result
 	}
-	for u := v.Usage(h); u.Used > goal && v.offloader.Repack(h.tx, &u); u = v.Usage(h) {
-		v.offloader.MakeRoom(h.tx)
+	for u := s.Usage(h); u.Used > goal && s.offloader.Repack(h.tx, &u); u = s.Usage(h) {
+		s.offloader.MakeRoom(h.tx)
 		result = memory.Working
 	}
 	return result
 }
 
 // evict takes the step memory.Evict.
-func (v *evictor) evict(h helper, c memory.Caller, goal int64) memory.Result {
-	if v.s.engine.State.Any(state.Importing) {
+func (s *share) evict(h helper, c memory.Caller, goal int64) memory.Result {
+	if s.s.engine.State.Any(state.Importing) {
 		return memory.Spent
 	}
-	result := v.evictKeys(h, goal, v.timeFor(c, false))
+	result := s.evictKeys(h, goal, s.timeFor(c, false))
 	if result == memory.Spent && c == memory.Reserver {
 		// The memory may belong to a running write that has yet to store its key, so wait and retry. The reservation
 		// keeps further large writes from starting.
 		if !h.sampler.AwaitCommands(h.tx) {
 			return memory.Stalled
 		}
-		result = v.evictKeys(h, goal, sliceTime)
+		result = s.evictKeys(h, goal, sliceTime)
 	}
 	if result != memory.Spent {
 		return result
 	}
-	if v.s.ks.PendingFrees() > 0 {
+	if s.keys.PendingFrees() > 0 {
 		return memory.Done
 	}
-	v.s.ks.Compression.Expansion.NoteNoVictim()
+	s.keys.Room.NoteNoVictim()
 	return memory.Spent
 }
 
@@ -167,26 +191,26 @@ func (v *evictor) evict(h helper, c memory.Caller, goal int64) memory.Result {
 const keysPerClockRead = 16
 
 // evictKeys evicts for up to about maxTime, until what the tier cannot take of the data is down to goal.
-func (v *evictor) evictKeys(h helper, goal int64, maxTime time.Duration) memory.Result {
+func (s *share) evictKeys(h helper, goal int64, maxTime time.Duration) memory.Result {
 	// Most calls evict a key or two, and reading the clock would add a few percent. So unless the latency monitor
 	// wants the whole time, the first keysPerClockRead keys are not timed.
 	var began clock.Mono
-	if v.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
+	if s.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
 		began = clock.Real.Mono()
-		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
+		defer func() { s.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
 	}
 	// Other workers may be evicting too. A reservation that ends meanwhile must not count as stored too.
-	reserved, except := v.reservations.current()
+	reserved, except := s.reservations.current()
 	excess := func() int64 {
-		used := v.s.host.Meter.LimitedFor(h.tx) - v.tierCredit()
-		still, _ := v.reservations.current()
+		used := s.usedFor(h.tx) - s.tierCredit()
+		still, _ := s.reservations.current()
 		return used - goal - max(reserved-still, 0)
 	}
-	h.sampler.SparedBytes = v.offloader.SparedBytes()
-	inUse := &v.s.ks.Compression.Expansion
+	h.sampler.Share, h.sampler.SparedBytes = s.keys, s.offloader.SparedBytes()
+	inUse := &s.keys.Room
 	wasCrowded := inUse.Crowded()
 	for n, over := 1, excess(); over > 0; n++ {
-		credit := v.tierCredit()
+		credit := s.tierCredit()
 		freed := h.sampler.Evict(h.tx, except)
 		switch {
 		case freed == 0 && excess() <= 0:
@@ -196,10 +220,10 @@ func (v *evictor) evictKeys(h helper, goal int64, maxTime time.Duration) memory.
 		case freed == 0:
 			return memory.Spent
 		case !wasCrowded && inUse.Crowded(): // the idle keys are gone, so the values in use may be compressed now
-			v.compressor.Resume()
+			s.compressor.Resume()
 			return memory.Working
 		}
-		over -= freed + max(v.tierCredit()-credit, 0) // evicting a cold key frees its place on the disk
+		over -= freed + max(s.tierCredit()-credit, 0) // evicting a cold key frees its place on the disk
 		if n%keysPerClockRead == 0 {
 			over = excess()
 			now := clock.Real.Mono()

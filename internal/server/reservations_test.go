@@ -36,7 +36,9 @@ func startHeldCache(t *testing.T, policy string) *heldCache {
 
 	c.writer = c.dial()
 	send(t, c.writer, "CMS.INITBYDIM "+c.keyApart("sketch", "held")+" 7500000 1")
-	testkit.Eventually(t, "the claim", func() bool { return c.tries.Load() > 0 && c.evictor.reservations.pending() })
+	testkit.Eventually(t, "the claim", func() bool {
+		return c.tries.Load() > 0 && shareOf(c.ks.Rest).reservations.pending()
+	})
 	return c
 }
 

@@ -227,7 +227,7 @@ func (s *Server) closeParts() error {
 	s.housekeeper.running.Wait()
 	s.Sentinel().Close()
 	s.migrations.Close()
-	s.evictor.compressor.Close()
+	s.evictor.compression.Close()
 	s.evictor.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for a job, as in DEBUG RELOAD
 	s.sampler.running.Wait()
@@ -235,7 +235,7 @@ func (s *Server) closeParts() error {
 	err := s.group.Close()
 	s.closeLinks()
 	restart := s.beginRestart()
-	s.evictor.offloader.Close() // after closeLinks, or a replica would fail to apply its last commands
+	s.evictor.offloading.Close() // after closeLinks, or a replica would fail to apply its last commands
 	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.persist.Close())
 	if s.audit != nil {
 		s.audit.Close()

@@ -16,7 +16,7 @@ func (s *Server) hookSettings() {
 		config.MaxMemory, config.TierMaxSize, config.TierMinValueSize, config.TierTimeout)
 	s.onChange(s.evictor.configure,
 		config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime,
-		config.ValueCompression)
+		config.ValueCompression, config.DatabaseMaxMemory, config.DatabaseMaxMemoryPolicy)
 	s.onChange(s.engine.ConfigureValues,
 		config.HashMaxListpackEntries, config.HashMaxListpackValue, config.HLLSparseMaxBytes, config.ListCompressDepth,
 		config.ListMaxListpackSize, config.SetMaxIntsetEntries, config.SetMaxListpackEntries,

@@ -76,10 +76,21 @@ func (d *diskTier) check() error {
 	return nil
 }
 
-// start starts the offloader, or returns nil without a tier. Call it after open, once the keyspace exists.
-func (d *diskTier) start(goal func() int64) *offload.Offloader {
+// newOffloader returns nil without a tier. Call it after open, once the keyspace exists.
+func (d *diskTier) newOffloader() *offload.Offloader {
 	if d.store == nil {
 		return nil
+	}
+	s := d.s
+	return offload.New(offload.Options{
+		Keyspace: s.ks, Store: d.store, Clock: s.opt.Clock, Host: s.host, Logf: s.opt.Logf,
+	})
+}
+
+// start starts the result of newOffloader.
+func (d *diskTier) start(offloader *offload.Offloader) {
+	if d.store == nil {
+		return
 	}
 	s := d.s
 	s.ks.Tier.Unreadable = d.logUnreadable
@@ -96,9 +107,7 @@ func (d *diskTier) start(goal func() int64) *offload.Offloader {
 		s.opt.Logf(logs.Notice, "The tier in %s can hold %d MB of values, %s.",
 			d.store.Dir(), d.store.Capacity()>>20, how)
 	}
-	return offload.Start(offload.Options{
-		Keyspace: s.ks, Store: d.store, Clock: s.opt.Clock, Host: s.host, Goal: goal, Logf: s.opt.Logf,
-	})
+	offloader.Start()
 }
 
 func (d *diskTier) logUnreadable(key []byte, err error) {
@@ -133,7 +142,7 @@ func (d *diskTier) apply() {
 	limit := d.s.dataLimit()
 	// The tier's recency table is sized by this value, so cap an absurd maxmemory at the machine's memory.
 	memory := min(cmp.Or(limit, unlimitedTierMemory), d.s.limiter.Size())
-	readMemory := max(memory/tierReadDivisor, 1<<20)
+	readMemory := keyspace.ReadMemory(memory)
 	settings := keyspace.TierSettings{
 		MaxMemory: limit, Memory: memory,
 		MinLength: int(cfg.Int(config.TierMinValueSize)), MaxLength: int(readMemory),
@@ -152,10 +161,6 @@ func (d *diskTier) apply() {
 	})
 }
 
-// Values from the tier may take 1/tierReadDivisor of maxmemory until their commands have run. A longer value does not
-// go to the tier.
-const tierReadDivisor = 16
-
 // unlimitedTierMemory takes the place of maxmemory while there is none.
 const unlimitedTierMemory = 256 << 20
 
@@ -165,7 +170,7 @@ func (s *Server) beginRestart() *persist.Restart {
 		return nil
 	}
 	defer s.supervisor.working("Saving the keys of the tier")()
-	s.evictor.offloader.Stop()
+	s.evictor.offloading.Stop()
 	return s.persist.BeginRestart(s.tier.saved)
 }
 

@@ -239,6 +239,8 @@ var sections = []section{
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
 	{name: "users", title: "Users", scope: inEverything, needs: userAccounts, lines: userLines},
+	{name: "databases", title: "Databases", scope: inEverything, needs: keyCounts, rows: sharedRows,
+		lines: databaseLines},
 	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything,

@@ -201,6 +201,7 @@ func (r *report) complete(in exec.Inspection) {
 }
 
 func (r *report) countKeys(tx *keyspace.Txn) {
+	tx.Usage.Publish()
 	keyCounts := &r.host.KeyCounts
 	skipped := keyCounts.Update(tx)
 	if skipped {

@@ -108,6 +108,9 @@ func swap(c *command.Ctx) error {
 	if a < 0 || b < 0 || a >= dbs || b >= dbs {
 		return command.ErrDBIndex
 	}
+	if err := c.CheckSwap(a, b); err != nil {
+		return err
+	}
 	c.Tx.Global().Swap(a, b)
 	c.W.OK()
 	return nil

@@ -64,10 +64,14 @@ func runCopy(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	}
-	if err := c.Reserve(o.Class().Outside(o)); err != nil {
+	if err := c.CheckTransfer(o, p.db); err != nil {
 		return err
 	}
 	c.Tx.Select(p.db)
+	if err := c.Reserve(o.Class().Outside(o)); err != nil {
+		c.Tx.Select(here)
+		return err
+	}
 	there := c.Tx.Touch(to)
 	var overwrite command.Overwrite
 	overwrite.Begin(c, to)
@@ -114,6 +118,10 @@ func runMove(c *command.Ctx) error {
 	if there && !replace {
 		c.W.Int(0)
 		return nil
+	}
+	o, _ := c.Tx.LookupRaw(k)
+	if err := c.CheckTransfer(o, db); err != nil {
+		return err
 	}
 	if err := c.Tx.Move(k, db); err != nil {
 		return err

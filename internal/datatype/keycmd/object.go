@@ -2,7 +2,6 @@ package keycmd
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/value"
 )
 
@@ -81,6 +80,5 @@ func runObjectFreq(c *command.Ctx) error {
 // countsUse reports whether records hold a use counter instead of the time of
 // the last access.
 func countsUse(c *command.Ctx) bool {
-	p := c.Tx.Keyspace().Policy()
-	return p == eviction.VolatileLFU || p == eviction.AllKeysLFU
+	return c.Tx.Share().Policy().LFU()
 }

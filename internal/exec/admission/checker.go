@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Check is the admission check of a service. It returns nil, a *command.Wait or the reply error.
@@ -40,7 +41,8 @@ type Worker interface {
 	// Authorize applies the ACL rules to r in database db, and records a denial in ACL LOG.
 	Authorize(r *Request, db int, in acl.Context) (denial acl.Denial, ok bool)
 	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait for
-	// whatever delays freeing memory: a slow command that blocks eviction, or the disk tier.
+	// whatever delays freeing memory: a slow command that blocks eviction, or the disk tier. It selects the database
+	// that the answer is about.
 	MakeRoom(r *Request) (enough bool, wait *command.Wait)
 	// TierFails reports whether writes to the disk tier are failing.
 	TierFails() bool
@@ -67,7 +69,8 @@ type Checker struct {
 	next     state.Events // fire when the server's state changes after began
 
 	request     Request
-	script      command.Spec // stands for the script in AdmitScript
+	script      command.Spec    // stands for the script in AdmitScript
+	checked     *keyspace.Share // where the Memory check has last made room
 	outOfMemory bool
 	roomWait    *command.Wait // the wait that MakeRoom returned for the running command
 	onlyReads   bool          // this tick has checked the memory, and admitted nothing but reads since
@@ -195,9 +198,13 @@ func (c *Checker) AdmitInScript(
 	return scriptErr
 }
 
-// OutOfMemory reports whether the server was over maxmemory when it admitted the running
-// command.
-func (c *Checker) OutOfMemory() bool { return c.outOfMemory && c.state.Any(state.MemoryLimit) }
+// OutOfMemory reports whether the selected database was found over its limit when the running command was admitted.
+func (c *Checker) OutOfMemory() bool { return c.outOfMemory && c.Checked() }
+
+// Checked reports whether the admission of the running command has looked at the limit of the selected database.
+func (c *Checker) Checked() bool {
+	return c.state.Any(state.MemoryLimit) && c.ctx.Tx.Share() == c.checked
+}
 
 // stepsFor returns the checks that apply to a command right now, in order.
 func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {

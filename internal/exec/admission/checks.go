@@ -93,19 +93,28 @@ func checkMemory(c *Checker, r *Request) error {
 		enough = true
 	}
 	c.outOfMemory, c.onlyReads = !enough, addsNoData(r.Spec)
-	c.roomWait = wait
+	c.roomWait, c.checked = wait, c.ctx.Tx.Share()
 	switch {
 	case enough:
 	case wait != nil && (r.Any(command.MayReplicate) && !r.Spec.Is(command.PubSub) || c.needsRoom(r)):
 		return wait
 	case c.needsRoom(r), r.Any(command.MayAddData) && c.worker.NoRoom():
-		return command.ErrOOM
+		return command.OOM(c.ctx.Tx)
 	}
 	return nil
 }
 
 func (c *Checker) needsRoom(r *Request) bool {
-	return r.Any(command.DenyOOM) || c.NeedsRoom(r.Spec) || r.scriptDeclares(command.DenyOOM)
+	return r.Any(command.DenyOOM) || c.NeedsRoom(r.Spec) || r.scriptDeclares(command.DenyOOM) || c.movesIn(r)
+}
+
+// movesIn reports whether r is a MOVE that brings data from one share into the one that has been checked.
+func (c *Checker) movesIn(r *Request) bool {
+	db := r.Session.DB
+	if r.Session.Is(session.InMulti) {
+		db = r.Session.Multi.DB
+	}
+	return r.Spec.Name == "move" && c.ctx.Tx.Keyspace().ShareOf(db) != c.checked
 }
 
 // NeedsRoom reports whether a command is refused above maxmemory. A hash whose fields expire cannot be compressed, so
@@ -127,7 +136,7 @@ func (c *Checker) AdmitRecall(s *session.Session, spec *command.Spec, argv [][]b
 	case c.roomWait != nil && c.roomWait.Reason == command.ForDisk:
 		return c.roomWait
 	case c.worker.TierFails():
-		return command.ErrOOM
+		return command.OOM(c.ctx.Tx)
 	}
 	return nil
 }

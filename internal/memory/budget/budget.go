@@ -48,6 +48,7 @@ const (
 // Budget is what one command may still use. It is not safe for concurrent use.
 type Budget struct {
 	pool *Pool // nil if memory has no limit
+	part *Part // see StoreIn; may be nil
 	used int64 // resident bytes that were charged
 	held int64 // bytes reserved in the pool
 	need int64 // see Need
@@ -190,7 +191,7 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 		missing = max(missing, FreeBytes)
 		limit := int64(huge)
 		if lasting {
-			limit = b.pool.dataRoom()
+			limit = b.dataRoom()
 		}
 		if !b.reserve(missing, limit) {
 			if lasting {

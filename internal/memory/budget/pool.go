@@ -21,6 +21,17 @@ type Pool struct {
 	firstHeld atomic.Int64    // the part of held that belongs to the head of the queue
 }
 
+// Part is what the running commands have reserved while they may add to data that has a limit of its own.
+type Part struct {
+	// Usage measures that data.
+	Usage func() memory.Usage
+
+	held atomic.Int64
+}
+
+// StoreIn makes the limit of p apply to the data that b keeps, in place of the server's. Call it before any charge.
+func (b *Budget) StoreIn(p *Part) { b.part = p }
+
 // Open returns a budget with memory from p and up to maxSteps steps; 0 means any number.
 // The caller must close it. A nil pool has no limit.
 func (p *Pool) Open(maxSteps int64) Budget { return Budget{pool: p, maxSteps: min(maxSteps, huge)} }
@@ -50,10 +61,14 @@ func (p *Pool) Fits(n int, own *Budget) bool {
 // Held is how many bytes the running commands have reserved.
 func (p *Pool) Held() int64 { return p.held.Load() }
 
-// dataRoom returns how many bytes the running commands may together add to the stored data.
-func (p *Pool) dataRoom() int64 {
-	usage := p.Usage()
-	return usage.DataRoom()
+// dataRoom returns how many bytes the running commands may hold together if b adds to the stored data.
+func (b *Budget) dataRoom() int64 {
+	if b.part == nil {
+		usage := b.pool.Usage()
+		return usage.DataRoom()
+	}
+	usage := b.part.Usage()
+	return usage.DataRoom() + max(b.pool.Held()-b.part.held.Load(), 0)
 }
 
 // reserve adds n to the bytes that commands hold, unless the sum would exceed limit.

@@ -63,6 +63,9 @@ func (b *Budget) reserve(n, limit int64) bool {
 // hold notes that n more bytes of the pool belong to b.
 func (b *Budget) hold(n int64) {
 	b.held += n
+	if b.part != nil {
+		b.part.held.Add(n)
+	}
 	if b.standing == HasWaited {
 		b.pool.firstHeld.Add(n)
 	}
@@ -72,6 +75,9 @@ func (b *Budget) hold(n int64) {
 func (b *Budget) release() {
 	if b.standing == HasWaited {
 		b.pool.firstHeld.Add(-b.held)
+	}
+	if b.part != nil {
+		b.part.held.Add(-b.held)
 	}
 	b.pool.held.Add(-b.held)
 	b.pool.queue.Advance()

@@ -146,7 +146,7 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 // the halt and can clear it.
 func (b *backfill) put(t *keyspace.Txn, sc *scan, o value.Object) (fits bool) {
 	ix, s := b.index, b.index.service
-	memory, began := s.Memory(), s.Clock.Mono()
+	memory, began := ix.memory(), s.Clock.Mono()
 	limit := sc.limit(memory)
 	if int64(o.ColdLength()) <= max(limit.Kept, 0) {
 		o = ix.recall(t, o)

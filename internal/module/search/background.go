@@ -67,6 +67,9 @@ func (b *background) stop() []*Index {
 func (b *background) discard(ix *Index) {
 	ix.dropped.Store(true)
 	b.service.Account(-DefinitionBytes(ix.Schema()))
+	if ix.account != nil {
+		ix.account.Close()
+	}
 	if ix.backfill.scan.Swap(nil) != nil {
 		b.service.backfillStopped.Fire()
 	}
@@ -172,7 +175,7 @@ func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	ix.log.noteBackfill(t.Now())
 
 	ix.Lock()
-	more = ix.Sweep(b.service.Memory().tight())
+	more = ix.Sweep(ix.memory().tight())
 	failures := ix.Stats.Failures
 	ix.Unlock()
 	ix.log.noteFailures(failures, t.Now())

@@ -53,8 +53,8 @@ const errColdDocuments = command.ReplyError("OOM The documents of this index are
 // CheckColdDocuments returns an error if the cold documents of a new index would not fit into memory. t has locked all
 // partitions.
 func (s *Service) CheckColdDocuments(t *keyspace.Txn, def *schema.Schema) error {
-	tier := s.Keyspace.Tier
-	if !tier.InUse() || s.Memory().MaxMemory == 0 {
+	limit := s.memoryIn(t.Share()).MaxMemory
+	if !s.Keyspace.Tier.InUse() || limit == 0 {
 		return nil
 	}
 	bytes := t.Database().EstimateCold(func(o value.Object) int {
@@ -63,7 +63,7 @@ func (s *Service) CheckColdDocuments(t *keyspace.Txn, def *schema.Schema) error 
 		}
 		return o.ColdLength()
 	})
-	if bytes > 0 && tier.Stats().FixedBytes+bytes > s.Memory().MaxMemory {
+	if bytes > 0 && t.Share().Tier.Fixed.Load()+bytes > limit {
 		return errColdDocuments
 	}
 	return nil

@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/memory"
 	"sigrun/internal/module/search/index"
-	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
@@ -172,7 +171,7 @@ func (c *contentFile) loadFrom(f vfs.File, indexes []*Index) error {
 		if !ok || ix.Stats.LastID != 0 {
 			continue
 		}
-		if content, failure := c.read(ix.Schema(), io.NewSectionReader(f, at, size-at)); failure != nil {
+		if content, failure := c.read(ix, io.NewSectionReader(f, at, size-at)); failure != nil {
 			err = errors.Join(err, failure)
 		} else {
 			loaded[ix] = content
@@ -186,13 +185,14 @@ func (c *contentFile) loadFrom(f vfs.File, indexes []*Index) error {
 
 // read returns saved content, and makes room for it piece by piece: the size of the file says little about the memory
 // that it takes. Making room needs a worker lock, so nobody else may know the content and wait for its lock meanwhile.
-func (c *contentFile) read(def *schema.Schema, saved *io.SectionReader) (*index.Index, error) {
-	s := c.service
+func (c *contentFile) read(ix *Index, saved *io.SectionReader) (*index.Index, error) {
+	s, def := c.service, ix.Schema()
 	workerLock := s.Keyspace.NewWorkerLock()
 	defer s.Keyspace.DropWorkerLock(workerLock)
 	t := s.Keyspace.NewTxn(workerLock, nil)
 
-	content := s.newContent(def)
+	t.Select(ix.db)
+	content := s.newContent(def, ix.account)
 	err := content.Load(saved, saved.Size(), func(need int64) error {
 		workerLock.Lock()
 		t.MakeRoom(memory.Loader, need)

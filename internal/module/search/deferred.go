@@ -86,7 +86,7 @@ func (d *deferred) any() bool { return d.example.Load() != nil }
 // halted reports whether the keys wait for more memory than there is. It needs no lock.
 func (d *deferred) halted() bool {
 	needed := d.needed.Load()
-	return needed > 0 && d.index.service.Memory().deferredLimit().Kept < needed
+	return needed > 0 && d.index.memory().deferredLimit().Kept < needed
 }
 
 // halt records what keeps the index incomplete, and lets the queries that wait for it fail.
@@ -132,7 +132,7 @@ func (d *deferred) indexOne(t *keyspace.Txn) bool {
 		return false
 	}
 	ix := d.index
-	m := ix.service.Memory()
+	m := ix.memory()
 	limit := m.deferredLimit()
 	key, ok := d.pick(limit.Kept)
 	if !ok {

@@ -24,6 +24,7 @@ type Index struct {
 	Usage Usage
 
 	service   *Service
+	account   *keyspace.Account // pays for the content; nil for content that only waits to be freed
 	db        int
 	listing   Listing
 	dropped   atomic.Bool
@@ -36,8 +37,9 @@ type Index struct {
 }
 
 func (s *Service) newIndex(db int, def *schema.Schema) *Index {
-	ix := s.wrap(s.newContent(def))
-	ix.db = db
+	account := s.Keyspace.OpenAccount(db)
+	ix := s.wrap(s.newContent(def, account))
+	ix.db, ix.account = db, account
 	ix.Usage.use(clock.Millis(s.Clock))
 	return ix
 }
@@ -53,13 +55,13 @@ func (s *Service) wrap(content *index.Index) *Index {
 
 const errIndexingOff = command.ReplyError("The index is not built, because the server runs with search-indexing no")
 
-func (s *Service) newContent(def *schema.Schema) *index.Index {
+func (s *Service) newContent(def *schema.Schema, account *keyspace.Account) *index.Index {
 	options := index.AnalyzerOptions{
 		MinStem:     cmp.Or(def.Text.MinStemSize, int(s.Config.Int(SettingMinStemLen))),
 		MinPhonetic: int(s.Config.Int(SettingMinPhoneticTermLen)),
 		Gap:         int(s.Config.Int(SettingMultiTextSlop)),
 	}
-	content := index.New(s.Keyspace.Space(), def, options, s.Keyspace.AddUsed, s.Panics)
+	content := index.New(s.Keyspace.Space(), def, options, account.Add, s.Panics)
 	if !s.Config.Bool(SettingIndexing) {
 		content.Health.Disable(errIndexingOff)
 	}
@@ -113,7 +115,7 @@ func (ix *Index) Halted() (key string, halted bool) {
 func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 	ix.Lock()
 	defer ix.Unlock()
-	limit := ix.service.Memory().ordinaryLimit() // a large document might never be indexed
+	limit := ix.memory().ordinaryLimit() // a large document might never be indexed
 	consider := func(o value.Object) {
 		key := o.Rec.Key()
 		missing := isDocument(ix.Schema(), key, o) && !ix.Docs.ByKey(key).Exists()

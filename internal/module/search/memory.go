@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/memory"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/storage/keyspace"
 )
 
 // An index takes memory in three ways, and each has its own bound.
@@ -30,8 +31,18 @@ func Resident(n int) int64 { return memory.GarbageFactor * int64(n) }
 // DefinitionBytes is about how many resident bytes an empty index with that definition takes.
 func DefinitionBytes(def *schema.Schema) int64 { return Resident(def.Bytes()) }
 
-// Memory is the server's memory as indexes see it, in bytes.
+// Memory is the memory of a database as its indexes see it, in bytes.
 type Memory struct{ memory.Usage }
+
+// memoryIn measures the data under the limit of a Share.
+func (s *Service) memoryIn(share *keyspace.Share) Memory {
+	if !s.Keyspace.Split() {
+		return s.Memory()
+	}
+	return Memory{share.Room.Usage()}
+}
+
+func (ix *Index) memory() Memory { return ix.service.memoryIn(ix.account.Share()) }
 
 // reserve is what a backfill leaves free for writes.
 func (m Memory) reserve() int64 { return m.Headroom() / 2 }

@@ -152,7 +152,7 @@ func (o *oldValues) preserve(key []byte, present value.Object) {
 		return
 	}
 	size := present.Class().Outside(present)
-	room := o.index.service.Memory().writeLimit().Kept - int64(size)
+	room := o.index.memory().writeLimit().Kept - int64(size)
 	var v *oldValue
 	if room >= 0 {
 		v = o.copy(present)

@@ -83,7 +83,7 @@ func (r *rebuilder) putAll(db int) {
 		workerLock.Lock()
 		t.MakeRoom(memory.Loader, 0) // the load has filled the server with plain values, where the index used to be
 		for len(r.building) > 0 && !r.service.FitsLoad(0) {
-			r.giveUp()
+			r.giveUp(nil)
 		}
 		r.selectDB(t, db)
 		done = pass.Next(t, func(o value.Object) {
@@ -102,11 +102,11 @@ func (r *rebuilder) putAll(db int) {
 // put indexes a document, and gives up on indexes for as long as it does not fit.
 func (r *rebuilder) put(ix *Index, o value.Object, now clock.UnixMilli) {
 	for r.isBuilding(ix) {
-		m := r.service.Memory()
+		m := ix.memory()
 		if _, done := ix.lockAndTryPut(o, now, m.loadLimit(), m); done {
 			return
 		}
-		r.giveUp()
+		r.giveUp(ix.account.Share())
 	}
 }
 
@@ -119,10 +119,11 @@ func (r *rebuilder) byGrowth(x, y *Index) int {
 	return cmp.Compare(x.Heap.Used()-r.building[x], y.Heap.Used()-r.building[y])
 }
 
-// giveUp empties the index that has grown most, so that one oversized index does not starve the others. It starts a
-// backfill, which halts below maxmemory.
-func (r *rebuilder) giveUp() {
-	ix := slices.MaxFunc(slices.Collect(maps.Keys(r.building)), r.byGrowth)
+// giveUp empties the index that has grown most in a Share, or anywhere for nil, so that one oversized index does not
+// starve the others. It starts a backfill, which halts below maxmemory.
+func (r *rebuilder) giveUp(share *keyspace.Share) {
+	isElsewhere := func(ix *Index) bool { return share != nil && ix.account.Share() != share }
+	ix := slices.MaxFunc(slices.DeleteFunc(slices.Collect(maps.Keys(r.building)), isElsewhere), r.byGrowth)
 	r.service.Logf(logs.Warning, "Search index %q does not fit into maxmemory, "+
 		"so it is incomplete. Raise maxmemory to index the rest.",
 		ix.Schema().Name)

@@ -11,18 +11,20 @@ import (
 type writer struct {
 	service *Service
 	limit   index.MemoryLimit // memory that the transaction may still use
-	memory  Memory            // server memory when the writer was created
+	memory  Memory            // of share, when the writer came to it
+	share   *keyspace.Share
 }
 
-func newWriter(s *Service) writer {
-	m := s.Memory()
-	return writer{s, m.writeLimit(), m}
-}
+func newWriter(s *Service) writer { return writer{service: s} }
 
 // apply locks ix, and makes it agree with the changed keys that it covers.
 func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 	ix.Lock()
 	defer ix.Unlock()
+	if share := ix.account.Share(); share != w.share {
+		w.share, w.memory = share, ix.memory()
+		w.limit = w.memory.writeLimit()
+	}
 	began := w.service.Clock.Mono()
 	for db, k := range changes.Keys {
 		if db != ix.db || !ix.Schema().Covers(k.B) {

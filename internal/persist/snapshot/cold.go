@@ -28,10 +28,25 @@ import (
 // are prefixed with their length.
 type coldHeader struct {
 	KeepsExpired bool
-	LFU          bool             // restore the frequencies rather than the idle times
-	Ages         bool             // the values have an adaptive.Age in place of a frequency
+	coldUse
+	Own          map[int]coldUse  `json:",omitempty"` // replaces coldUse for the databases with their own policy
 	Keys         map[int]int      // key count per database, including keys that are not cold
 	Dictionaries map[uint8][]byte // see codec.Codec.Export
+}
+
+// coldUse says what the records of a database have about the use of their keys.
+type coldUse struct {
+	LFU  bool // restore the frequencies rather than the idle times
+	Ages bool // the values have an adaptive.Age in place of a frequency
+}
+
+func useUnder(s *keyspace.Share) coldUse { return coldUse{s.Policy().LFU(), s.Policy().Adaptive()} }
+
+func (h *coldHeader) useIn(db int) coldUse {
+	if use, isOwn := h.Own[db]; isOwn {
+		return use
+	}
+	return h.coldUse
 }
 
 const (
@@ -45,8 +60,14 @@ var errColdDamaged = errors.New("the list of its keys is damaged")
 // not drop the keys that have expired by then, because an AOF or another server still has them.
 func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 	ks := t.Keyspace()
-	policy := t.Access().Policy()
-	header := coldHeader{keepsExpired, policy.LFU(), policy.Adaptive(), map[int]int{}, ks.Compression.Codec.Export()}
+	header := coldHeader{
+		KeepsExpired: keepsExpired, coldUse: useUnder(ks.Rest), Own: map[int]coldUse{},
+		Keys: map[int]int{}, Dictionaries: ks.Compression.Codec.Export(),
+	}
+	for _, s := range ks.Shares()[1:] {
+		header.Own[s.DB] = useUnder(s)
+	}
+	clocks := t.Clocks()
 	for _, db := range ks.InUse() {
 		t.Select(db)
 		if n := t.Database().Len(); n > 0 {
@@ -65,12 +86,12 @@ func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 	for _, db := range ks.InUse() {
 		t.Select(db)
 		chunk = binary.AppendUvarint(chunk[:0], uint64(db))
-		empty := len(chunk)
+		empty, access := len(chunk), clocks.Of(db)
 		t.Database().EachCold(func(o value.Object) {
 			address = ks.Tier.AppendAddress(address[:0], o)
-			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Idle(o.Rec)))
-			use := t.Access().Frequency(o.Rec)
-			if header.Ages {
+			chunk = binary.AppendUvarint(chunk, uint64(access.Idle(o.Rec)))
+			use := access.Frequency(o.Rec)
+			if header.useIn(db).Ages {
 				use = uint8(t.Age(o))
 			}
 			chunk = binary.AppendUvarint(chunk, uint64(use))
@@ -179,6 +200,7 @@ func (l *coldLoader) storeChunk() error {
 	defer t.Unlock()
 	t.Begin(keyspace.Replay | keyspace.Import) // treat expired keys as present
 	t.Select(l.number())
+	kept := l.header.useIn(t.DB())
 	for l.chunk.Len() > 0 {
 		idle, use := l.number(), l.number()
 		stub, address := value.Object{Rec: dict.In(l.field())}, l.field()
@@ -190,14 +212,14 @@ func (l *coldLoader) storeChunk() error {
 			continue
 		}
 		t.Restore(adaptive.NotRecent)
-		if l.header.Ages {
+		if kept.Ages {
 			t.Restore(adaptive.Age(use))
 		}
 		o, err := l.adoption.Adopt(t, stub, address)
 		if err != nil {
 			return err
 		}
-		if l.header.LFU {
+		if kept.LFU {
 			t.Access().SetFrequency(o.Rec, uint8(use))
 		} else {
 			t.Access().SetIdle(o.Rec, int64(idle))

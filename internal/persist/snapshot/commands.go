@@ -19,7 +19,7 @@ type Commands struct{}
 func (Commands) Select(dst []byte, db int) []byte { return feed.AppendSelect(dst, db) }
 
 // Record implements keyspace.Saver.
-func (Commands) Record(dst []byte, o value.Object) []byte {
+func (Commands) Record(dst []byte, _ int, o value.Object) []byte {
 	key := o.Rec.Key()
 	return appendExpiry(o.Class().AppendCommands(dst, key, o), o)
 }
@@ -36,7 +36,7 @@ func appendExpiry(dst []byte, o value.Object) []byte {
 func (Commands) Contiguous() bool { return false }
 
 // Ends implements keyspace.Saver.
-func (Commands) Ends(o value.Object, _ int) (head, tail []byte, typ byte) {
+func (Commands) Ends(_ int, o value.Object, _ int) (head, tail []byte, typ byte) {
 	return nil, appendExpiry(nil, o), 0
 }
 

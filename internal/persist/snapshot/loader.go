@@ -196,6 +196,7 @@ func (l *Loader) Growing(kind dict.Kind, word uint64, size int) {
 	l.tx.SweepUnfinished(l.key, kind, word)
 	l.reclaim()
 	l.lock()
+	l.Heap() // others may have turned it to their databases
 }
 
 // makeRoomForPiece implements rdb.Reader.Expect. Like Growing, it releases l's locks for a while.

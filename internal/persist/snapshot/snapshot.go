@@ -10,7 +10,6 @@ import (
 	"io"
 	"sync"
 
-	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -23,7 +22,7 @@ type Options struct {
 	Compress bool // rdbcompression
 	Checksum bool // rdbchecksum
 	// Access interprets the LRU or LFU bits of records as of the start of the snapshot.
-	Access eviction.Clock
+	Access keyspace.Clocks
 	// Keyspace is what is saved.
 	Keyspace *keyspace.Keyspace
 	// Functions are the sources of the function libraries to save.
@@ -37,7 +36,7 @@ type Options struct {
 type Encoder struct {
 	pack   *rdb.Compressor
 	spare  []byte // output buffer that Finish reuses
-	access eviction.Clock
+	access keyspace.Clocks
 }
 
 // NewEncoders returns one encoder for the goroutine that walks a snapshot, and one for write commands that must save a
@@ -57,8 +56,8 @@ func NewEncoders(o Options) (walker, writers *Encoder) {
 func (e *Encoder) Select(dst []byte, db int) []byte { return rdb.AppendSelectDB(dst, db) }
 
 // Record implements keyspace.Saver.
-func (e *Encoder) Record(dst []byte, o value.Object) []byte {
-	dst, _ = e.key(dst, o)
+func (e *Encoder) Record(dst []byte, db int, o value.Object) []byte {
+	dst, _ = e.key(dst, db, o)
 	return o.Class().AppendRDB(dst, o, e.pack)
 }
 
@@ -66,8 +65,8 @@ func (e *Encoder) Record(dst []byte, o value.Object) []byte {
 func (e *Encoder) Contiguous() bool { return true }
 
 // Ends implements keyspace.Saver: nothing follows the elements or parts.
-func (e *Encoder) Ends(o value.Object, n int) (head, tail []byte, typ byte) {
-	head, typ = e.key(nil, o)
+func (e *Encoder) Ends(db int, o value.Object, n int) (head, tail []byte, typ byte) {
+	head, typ = e.key(nil, db, o)
 	if n >= 0 {
 		head = rdb.AppendLen(head, uint64(n))
 	}
@@ -111,19 +110,19 @@ func (e *Encoder) Finish(p []byte, put func([]byte)) {
 }
 
 // key appends the part of an RDB entry that precedes the value: metadata, type and key.
-func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
-	m := rdb.NoMeta
+func (e *Encoder) key(dst []byte, db int, o value.Object) (_ []byte, typ byte) {
+	m, access := rdb.NoMeta, e.access.Of(db)
 	if o.Rec.HasExpiry() {
 		m.ExpireMs = int64(o.Rec.Expiry())
 	}
-	if p := e.access.Policy(); p.ByAge() || p.Adaptive() {
-		m.LRUIdle = int64(e.access.Idle(o.Rec))
+	if p := access.Policy(); p.ByAge() || p.Adaptive() {
+		m.LRUIdle = int64(access.Idle(o.Rec))
 	}
-	if e.access.Policy().Adaptive() {
+	if access.Policy().Adaptive() {
 		m = withAge(m, keyspace.SavedAge(o))
 	}
-	if e.access.Policy().LFU() {
-		m.LFUFreq = int(e.access.Frequency(o.Rec))
+	if access.Policy().LFU() {
+		m.LFUFreq = int(access.Frequency(o.Rec))
 	}
 	typ = o.Class().RDBType(o)
 	return rdb.AppendKey(dst, m, typ, o.Rec.Key(), e.pack), typ

@@ -104,7 +104,7 @@ func (r *rig) content(dead bool) map[string]string {
 func (r *rig) write(compress, checksum bool) []byte {
 	o := snapshot.Options{
 		Header: rdb.Header{Version: rdb.Version, ValkeyVer: "9.1.2"}, Compress: compress, Checksum: checksum,
-		Access: *r.tx.Access(), Keyspace: r.ks,
+		Access: r.tx.Clocks(), Keyspace: r.ks,
 	}
 	var c *keyspace.Snapshot
 	r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
@@ -185,7 +185,7 @@ func TestBrokenDisk(t *testing.T) {
 	r.fill(rng.New(2), 3000)
 	want := r.content(false)
 	for _, left := range []int{0, 100, 300 << 10} {
-		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: *r.tx.Access(), Keyspace: r.ks}
+		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: r.tx.Clocks(), Keyspace: r.ks}
 		var c *keyspace.Snapshot
 		r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
 		if err := snapshot.Write(c, &brokenDisk{left}, o, nil); !errors.Is(err, errBroken) {

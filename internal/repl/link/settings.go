@@ -49,10 +49,19 @@ func settingsOf(cfg *config.Store, port int, room int64) repl.Settings {
 // isCache reports whether the operator lets any key be evicted. Fresh data then matters more than
 // the last copy of the old.
 func isCache(cfg *config.Store) bool {
-	switch cfg.Int(config.MaxMemoryPolicy) {
+	for _, policy := range cfg.ByDatabase(config.DatabaseMaxMemoryPolicy) {
+		if !evictsAnyKey(policy) {
+			return false
+		}
+	}
+	return evictsAnyKey(cfg.Int(config.MaxMemoryPolicy)) && cfg.Uint(config.MaxMemory) > 0
+}
+
+func evictsAnyKey(policy int64) bool {
+	switch policy {
 	case config.EvictAllKeysLRU, config.EvictAllKeysLRM, config.EvictAllKeysLFU, config.EvictAllKeysRandom,
 		config.EvictAllKeysAdaptive:
-		return cfg.Uint(config.MaxMemory) > 0
+		return true
 	}
 	return false
 }

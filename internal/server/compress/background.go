@@ -1,6 +1,7 @@
 package compress
 
 import (
+	"math"
 	"runtime/debug"
 	"time"
 
@@ -18,14 +19,27 @@ type worker struct {
 	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
 	pacer      thread.Pacer
-	payoff     payoff
 	owed       time.Duration // sleep time needed to stay within the CPU share
 
-	nextRound clock.Mono // the earliest next round, after one that compressed nothing
-	finished  situation  // the situation in which a round last found nothing to do
 	released  int64      // the compression count when memory was last released
 	gathered  clock.Mono // when a batch has last found a value
 	collected clock.Mono // when garbage was last collected
+}
+
+// rounds is where the worker stands with one Share.
+type rounds struct {
+	payoff    payoff
+	nextRound clock.Mono // the earliest next round, after one that compressed nothing
+	finished  situation  // the situation in which a round last found nothing to do
+	lap       lap
+	searchLap searchLap
+}
+
+// lap is a round that has begun. Its task is nothing if there is none.
+type lap struct {
+	start          situation
+	end            float64
+	found, pending bool
 }
 
 // situation holds the inputs that decide whether another compression round is worthwhile. If they are unchanged since a
@@ -41,7 +55,9 @@ const (
 	fullPercent   = 100 // percent of a core while somebody waits, or memory is far above the limit
 
 	roundPause = 500 * time.Millisecond
-	leastRest  = 2 * time.Millisecond
+	// turnTime is how long the worker stays with one of several Shares.
+	turnTime  = 20 * time.Millisecond
+	leastRest = 2 * time.Millisecond
 	// maxRest caps a sleep, because the work before it can seem very long on a stalled machine.
 	maxRest = time.Second
 	// releaseAfter is how long the encoders are kept without finding a value to compress. They are freed sooner if
@@ -51,14 +67,18 @@ const (
 )
 
 func (w *worker) run() {
-	defer w.search.moveTo(closed) // nobody must wait for a worker that has ended
+	defer func() {
+		for _, c := range *w.shares.Load() {
+			c.search.moveTo(closed) // nobody must wait for a worker that has ended
+		}
+	}()
 	for {
 		select {
 		case <-w.ctx.Done():
 			return
 		case <-w.wake:
 		}
-		for w.searchRound() || w.round() {
+		for w.searches() || w.turns(w.turn) {
 			w.releaseMemory()
 		}
 		w.train(false)
@@ -66,82 +86,118 @@ func (w *worker) run() {
 	}
 }
 
-func (w *worker) situation() situation {
-	u := w.opt.Usage()
-	return situation{w.task(&u), w.calls.Load(), w.opt.Keyspace.Used()}
+// turns gives each Share a turn, and reports whether any has more to do.
+func (w *worker) turns(turn func(*Share) (again bool)) (again bool) {
+	for _, c := range *w.shares.Load() {
+		again = turn(c) || again
+	}
+	return again
 }
 
-// round sweeps the whole keyspace once, if a sweep is due. It reports whether the next round should follow at once.
-func (w *worker) round() (again bool) {
-	start := w.situation()
-	waits := start == w.finished || start.task != compressAll && clock.Real.Mono() < w.nextRound
+// searches gives a turn to each search, since somebody waits for those.
+func (w *worker) searches() (again bool) {
+	w.searching.Store(false)
+	return w.turns(w.searchTurn)
+}
+
+// beginTurn returns when the next Share is due.
+func (w *worker) beginTurn() clock.Mono {
+	if len(*w.shares.Load()) == 1 {
+		return math.MaxInt64
+	}
+	return clock.Real.Mono().Add(turnTime)
+}
+
+func (c *Share) situation() situation {
+	u := c.usage()
+	return situation{c.task(&u), c.calls.Load(), c.keys.Used()}
+}
+
+// beginRound begins a sweep of all keys in c, if one is due.
+func (c *Share) beginRound() bool {
+	start := c.situation()
+	waits := start == c.finished || start.task != compressAll && clock.Real.Mono() < c.nextRound
 	if start.task == nothing || waits {
 		return false
 	}
-	if start.task != w.finished.task {
-		w.payoff.credit.Store(maxCredit)
+	if start.task != c.finished.task {
+		c.payoff.credit.Store(maxCredit)
 	}
-	w.finished = situation{task: start.task}
-	found, pending := false, false
-	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // the sweep may start in mid-partition
-		t := w.situation().task
-		if t == nothing || w.ctx.Err() != nil || w.search.running() {
+	c.finished = situation{task: start.task}
+	c.lap = lap{start: start, end: c.keys.Rounds() + 1} // the sweep may start in mid-partition
+	return true
+}
+
+// turn goes on sweeping c until a round or the turn ends. It reports whether the next turn should follow at once.
+func (w *worker) turn(c *Share) (again bool) {
+	if c.lap.start.task == nothing && !c.beginRound() {
+		return false
+	}
+	for turnEnd := w.beginTurn(); c.keys.Rounds() <= c.lap.end; {
+		t := c.situation().task
+		switch {
+		case t == nothing || w.ctx.Err() != nil || c.search.running():
+			c.lap = lap{}
 			return false
+		case w.searching.Load() || clock.Real.Mono() > turnEnd:
+			return true
 		}
-		result := w.batch(t)
-		found = found || result.stored > 0
-		pending = pending || result.pending
+		result := w.batch(c, t)
+		c.lap.found = c.lap.found || result.stored > 0
+		c.lap.pending = c.lap.pending || result.pending
 		w.train(false)
 	}
-	if w.train(true) || found {
+	ended := c.lap
+	c.lap = lap{}
+	if w.train(true) || ended.found {
 		return true
 	}
-	w.nextRound = clock.Real.Mono().Add(roundPause)
-	if !pending {
-		w.finished = start
+	c.nextRound = clock.Real.Mono().Add(roundPause)
+	if !ended.pending {
+		c.finished = ended.start
 	}
 	return false
 }
 
 // batch processes one batch of task t, and then pauses long enough to stay within the task's CPU share.
-func (w *worker) batch(t task) tally {
+func (w *worker) batch(c *Share, t task) tally {
 	if w.workerLock == nil {
 		w.workerLock = w.opt.Keyspace.NewWorkerLock()
 		w.tx = w.opt.Keyspace.NewTxn(w.workerLock, nil)
 	}
 	var result tally
-	cost := thread.Cost(func() { result = w.step(t) })
+	cost := thread.Cost(func() { result = w.step(c, t) })
 	now := clock.Real.Mono()
-	w.payoff.note(result, max(result.saved, int64(result.required)))
+	c.payoff.note(result, max(result.saved, int64(result.required)))
 	if t == compressAll {
-		w.throttle.note(result, now)
+		c.throttle.note(result, now)
 	}
 	if result.gathered > 0 {
 		w.gathered = now
 	}
-	w.rest(cost, w.percent(t))
+	w.rest(cost, w.percent(c, t))
 	return result
 }
 
-func (w *worker) step(t task) tally {
+func (w *worker) step(c *Share, t task) tally {
 	w.workerLock.Lock()
 	defer w.workerLock.Unlock()
 	w.tx.SetNow(w.opt.Keyspace.Time.Read().Milli())
 	if t != expandAll {
-		u := w.opt.Usage()
-		return w.compressBatch(w.tx, w.selectionFor(t, &u), w.tx.Locks.WithoutWorkerLock)
+		u := c.usage()
+		return c.compressBatch(w.tx, c.selectionFor(t, &u), w.tx.Locks.WithoutWorkerLock)
 	}
-	var b batch
+	b := batch{sweep: keyspace.Sweep{Share: c.keys}}
 	b.expand(w.tx)
 	return b.tally
 }
 
 // percent returns the percentage of a core that task t may use.
-func (w *worker) percent(t task) int64 {
-	switch u := w.opt.Usage(); {
-	case w.search.running(), t == compressAll && -u.Free() > u.Margin():
+func (w *worker) percent(c *Share, t task) int64 {
+	switch u := c.usage(); {
+	case c.search.running(), t == compressAll && -u.Free() > u.Margin():
 		return fullPercent
-	case t == compressAll || w.payoff.good():
+	case t == compressAll || c.payoff.good():
 		return w.opt.Config.Int(config.ValueCompressionCPU)
 	}
 	return searchPercent
@@ -152,11 +208,11 @@ func (w *worker) percent(t task) int64 {
 func (w *worker) rest(worked time.Duration, percent int64) {
 	w.opt.Host.Cycle.Compress.BackgroundNanos.Add(int64(worked))
 	w.owed = min(w.owed+worked*time.Duration(fullPercent-percent)/time.Duration(percent), maxRest)
-	if w.owed < leastRest || w.search.running() {
+	if w.owed < leastRest || w.searching.Load() {
 		w.pacer.Yield()
 		return
 	}
-	for w.owed > 0 && w.ctx.Err() == nil && !w.trainer.full() && !w.search.running() {
+	for w.owed > 0 && w.ctx.Err() == nil && !w.trainer.full() && !w.searching.Load() {
 		began := clock.Real.Mono()
 		clock.Sleep(min(w.owed, 5*leastRest))
 		w.owed = max(w.owed-(clock.Real.Mono().Sub(began)), -leastRest)
@@ -173,21 +229,34 @@ func (w *worker) train(endOfRound bool) (adopted bool) {
 	cost := thread.Cost(func() {
 		w.opt.Panics.Try("training a dictionary", func() { adopted = w.codec.Train(audience, samples) })
 	})
-	w.trainer.trained(audience, adopted, uint64(w.state.Rounds()))
+	w.trainer.trained(audience, adopted)
 	if adopted {
-		w.nextRound, w.finished = 0, situation{}
+		for _, c := range *w.shares.Load() {
+			c.nextRound, c.finished = 0, situation{}
+			c.retryUntil.Store(uint64(c.keys.Rounds()) + 2) // the rest of this round, and a whole one
+		}
 	}
 	w.rest(cost, w.opt.Config.Int(config.ValueCompressionCPU))
 	return adopted
+}
+
+// isDone reports whether nothing is left to compress, or nothing has been for a while.
+func (w *worker) isDone(now clock.Mono) bool {
+	finished, busy, lastGain := w.mode() == config.CompressNothing, false, w.gathered
+	for _, c := range *w.shares.Load() {
+		situation := c.situation()
+		finished = finished || situation == c.finished
+		busy = busy || situation != c.finished && situation.task != nothing
+		lastGain = max(lastGain, c.throttle.gainedAt.Load())
+	}
+	return finished && !busy || now.Sub(lastGain) > releaseAfter
 }
 
 // releaseMemory frees old dictionaries. Once there is nothing left to compress, it also frees the encoders and returns
 // unused memory to the OS.
 func (w *worker) releaseMemory() {
 	now, work := clock.Real.Mono(), &w.opt.Host.Cycle.Compress
-	situation := w.situation()
-	off := situation.task == nothing && w.mode() == config.CompressNothing
-	done := off || situation == w.finished || now.Sub(max(w.gathered, w.throttle.gainedAt.Load())) > releaseAfter
+	done := w.isDone(now)
 	if done {
 		w.codec.ReleaseIdle()
 	} else {

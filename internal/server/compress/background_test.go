@@ -21,7 +21,8 @@ func (*oneAudience) Differ() bool { return true }
 // Without their dictionary these values grow, so the memory saved cannot be what pays for the work.
 func TestForeignFramesGetTheFullShareOfACore(t *testing.T) {
 	f := newFixture(t)
-	w := &worker{Compressor: newLoadCompressor(f)}
+	c := newLoadCompressor(f)
+	w := &worker{Compressor: c.Compressor}
 	readers := &oneAudience{1}
 	w.codec.Audiences = readers
 
@@ -39,15 +40,15 @@ func TestForeignFramesGetTheFullShareOfACore(t *testing.T) {
 	readers.Audience = 2
 	share := w.opt.Config.Int(config.ValueCompressionCPU)
 	for replaced := 0; replaced < len(values); {
-		result := w.batch(compressOld)
+		result := w.batch(c, compressOld)
 		replaced += result.stored
-		if got := w.percent(compressOld); result.stored > 0 && got != share {
+		if got := w.percent(c, compressOld); result.stored > 0 && got != share {
 			t.Fatalf("after %d values the worker may use %d%% of a core, want %d%%", replaced, got, share)
 		}
 	}
 
-	for end := w.state.Rounds() + 1000; w.percent(compressOld) != searchPercent; w.batch(compressOld) {
-		if w.state.Rounds() > end {
+	for end := c.keys.Rounds() + 1000; w.percent(c, compressOld) != searchPercent; w.batch(c, compressOld) {
+		if c.keys.Rounds() > end {
 			t.Fatal("the worker keeps its share with nothing left to replace")
 		}
 	}

@@ -75,7 +75,7 @@ func (b *batch) expand(t *keyspace.Txn) {
 		if chain := o.Nodes(); chain != nil {
 			return b.expandNode(t, chain)
 		}
-		if o.Compressed() && policy.Ample(o.Frame()) {
+		if o.Compressed() && b.sweep.Share.Room.Ample(o.Frame()) {
 			b.tally.gathered += o.Frame().Length
 			b.tally.stored++
 			policy.Expand(o)
@@ -118,7 +118,7 @@ func (b *batch) recompresses(t *keyspace.Txn, f codec.Frame, a codec.Audience) b
 	if !c.Codec.Foreign(f, a) {
 		return c.Codec.Outdated(f, a)
 	}
-	if !c.Expansion.Fits(f, false) {
+	if !c.Expansion.Fits(&b.sweep.Share.Room, f, false) {
 		b.tally.pending = true
 		return false
 	}

@@ -60,7 +60,7 @@ var (
 )
 
 func (f *fixture) use(u memory.Usage) {
-	f.ks.Compression.Expansion.Usage = func() memory.Usage { return u }
+	f.ks.Rest.Room.Usage = func() memory.Usage { return u }
 }
 
 func (f *fixture) get(k keyspace.Key) string {
@@ -85,8 +85,8 @@ func (f *fixture) pass(d time.Duration) { f.SetNow(f.Now().AddMillis(d.Milliseco
 // sweepOnce compresses for one round. between runs before each commit.
 func (f *fixture) sweepOnce(s selection, between func()) (sum tally) {
 	c := &f.ks.Compression
-	var b batch
-	for end := c.Rounds() + 1; c.Rounds() < end; {
+	b := batch{sweep: keyspace.Sweep{Share: f.ks.Rest}}
+	for end := f.ks.Rest.Rounds() + 1; f.ks.Rest.Rounds() < end; {
 		b.gather(f.Txn, s)
 		if b.tally.gathered > 0 {
 			e := c.Codec.Encoder()

@@ -28,7 +28,7 @@ type Options struct {
 	Config     *config.Store
 	Clock      clock.Clock // ages what is known about steady use
 	Host       *stats.Host
-	Usage      func() memory.Usage
+	Size       func() int64 // the most data that the server can hold
 	Panics     *contain.Panics
 	OwnProcess bool // allows the Compressor to force a garbage collection
 }
@@ -40,15 +40,14 @@ type Compressor struct {
 	codec  *codec.Codec
 	settle func() // see Start
 
-	limited  atomic.Bool // the data has a limit
-	rescuing atomic.Bool // see Rescue
-	calls    atomic.Uint64
-	counted  atomic.Int64 // dictionary bytes reported to the memory meter
-	batches  sync.Pool
-	trainer  trainer
-	throttle throttle
-	lead     atomic.Pointer[lead]
-	search   search
+	limited   atomic.Bool // the data has a limit
+	rescuing  atomic.Bool // see Rescue
+	calls     atomic.Uint64
+	counted   atomic.Int64 // dictionary bytes reported to the memory meter
+	batches   sync.Pool
+	trainer   trainer
+	shares    atomic.Pointer[[]*Share]
+	searching atomic.Bool // a search may be running in some Share
 
 	wake    event.Wakeup
 	ctx     context.Context // Close cancels ctx
@@ -56,15 +55,35 @@ type Compressor struct {
 	running sync.WaitGroup
 }
 
+// Share compresses the values under one limit, in its own time and by its own measurements. It is safe for concurrent
+// use.
+type Share struct {
+	*Compressor
+	keys *keyspace.Share
+
+	throttle throttle
+	lead     atomic.Pointer[lead]
+	search   search
+	// retryUntil is the sweep round until which incompressible values are tried again, because there is a new
+	// dictionary.
+	retryUntil atomic.Uint64
+
+	rounds // only the background worker uses them
+}
+
+// NewShare returns the Share for keys, whose Room must be able to measure it by the next call of Configure.
+func (c *Compressor) NewShare(keys *keyspace.Share) *Share { return &Share{Compressor: c, keys: keys} }
+
+func (c *Share) usage() memory.Usage { return c.keys.Room.Usage() }
+
 // New returns a Compressor that does nothing until Configure and Start. The keyspace is not in use yet.
 func New(o Options) *Compressor {
 	c := &Compressor{opt: o, wake: event.NewWakeup()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.state = &o.Keyspace.Compression
 	c.state.Always = o.Config.Bool(config.DebugCompressionAlways)
-	if !c.state.Always {
-		c.state.Expansion.Usage = o.Usage
-	}
+	c.state.Expansion.Never = c.state.Always
+	c.shares.Store(new([]*Share))
 	c.codec = &c.state.Codec
 	c.codec.Contain = func(encode func()) { o.Panics.Try("compressing a value", encode) }
 	c.codec.Sample = func(a codec.Audience, plain []byte, size int) {
@@ -72,18 +91,22 @@ func New(o Options) *Compressor {
 			c.wake.Raise()
 		}
 	}
-	c.trainer.codec, c.trainer.limit = c.codec, func() int64 { u := o.Usage(); return u.Size() }
+	c.trainer.codec, c.trainer.limit = c.codec, o.Size
 	c.batches.New = func() any { return new(batch) }
 	return c
 }
 
-// Configure is called at the start, and whenever maxmemory or value-compression changes.
-func (c *Compressor) Configure(limited bool) {
+// Configure is called at the start, and whenever a limit or value-compression changes, with all Shares.
+func (c *Compressor) Configure(limited bool, shares []*Share) {
 	c.limited.Store(limited)
 	c.rescuing.Store(false)
 	c.state.Expansion.SetIdle(c.idleSeconds())
-	c.throttle.reset()
-	c.search.moveTo(noSearch)
+	for _, s := range *c.shares.Swap(&shares) {
+		s.search.moveTo(noSearch)
+	}
+	for _, s := range shares {
+		s.throttle.reset()
+	}
 }
 
 // Start begins the background work. Call it before any data is loaded. settle is called when compression has freed
@@ -103,16 +126,23 @@ func (c *Compressor) Close() {
 // block.
 func (c *Compressor) Check(calls uint64) {
 	c.calls.Store(calls)
-	u := c.opt.Usage()
-	if u.Ample(0) {
-		c.throttle.reset()
+	c.state.Expansion.SetIdle(c.idleSeconds())
+	aged := c.state.Expansion.Age(c.opt.Clock.Mono())
+	hasWork, fits := c.codec.Stats.DictionaryBytes.Load() > 0, true
+	for _, s := range *c.shares.Load() {
+		if aged {
+			s.keys.Room.Clear()
+		}
+		u := s.usage()
+		if u.Ample(0) {
+			s.throttle.reset()
+		}
+		hasWork, fits = hasWork || s.task(&u) != nothing, fits && u.Free() >= 0
 	}
-	if u.Free() >= 0 {
+	if fits {
 		c.rescuing.Store(false)
 	}
-	c.state.Expansion.SetIdle(c.idleSeconds())
-	c.state.Expansion.Age(c.opt.Clock.Mono())
-	if c.task(&u) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
+	if hasWork {
 		c.wake.Raise()
 	}
 }
@@ -147,7 +177,7 @@ const (
 )
 
 // task returns what the background worker should do at u.
-func (c *Compressor) task(u *memory.Usage) task {
+func (c *Share) task(u *memory.Usage) task {
 	enabled, frames := c.Enabled(), c.codec.Stats.Frames.Load()
 	switch {
 	case c.state.Always:
@@ -164,22 +194,23 @@ func (c *Compressor) task(u *memory.Usage) task {
 	return nothing
 }
 
-func (c *Compressor) selectionFor(t task, u *memory.Usage) selection {
+func (c *Share) selectionFor(t task, u *memory.Usage) selection {
 	hasNothingElse := c.search.stage.Load() >= takingAll && u.Free() < 0
 	return selection{
 		plain:       t != compressOld,
 		idleSeconds: c.idleSeconds(),
 		urgent:      t == compressAll,
 		inUse:       t == compressAll && (u.Evicts() && u.Crowded || hasNothingElse),
-		retry:       uint64(c.state.Rounds()) < c.trainer.retryUntil.Load(),
+		retry:       uint64(c.keys.Rounds()) < c.retryUntil.Load(),
 	}
 }
 
 // compressBatch gathers, encodes and commits one batch. It runs the encoding through unlocked, which may release the
 // worker lock meanwhile.
-func (c *Compressor) compressBatch(tx *keyspace.Txn, s selection, unlocked func(func())) tally {
+func (c *Share) compressBatch(tx *keyspace.Txn, s selection, unlocked func(func())) tally {
 	b := c.batches.Get().(*batch)
 	defer c.batches.Put(b)
+	b.sweep.Share = c.keys
 	b.gather(tx, s)
 	if b.tally.gathered == 0 {
 		return b.tally

@@ -77,21 +77,23 @@ type lead struct {
 	key keyspace.Key
 }
 
-func (c *Compressor) noteLead(db int, k keyspace.Key) {
+func (c *Share) noteLead(db int, k keyspace.Key) {
 	if l := c.lead.Load(); l == nil || l.db != db || !bytes.Equal(l.key.B, k.B) {
 		c.lead.Store(&lead{db, keyspace.KeyOf(bytes.Clone(k.B))})
 	}
 }
 
+func (c *Share) usedFor(tx *keyspace.Txn) int64 { return c.usage().Used + c.keys.Unpublished(tx) }
+
 // Resume ends a pause of Shrink, because there is more to compress.
-func (c *Compressor) Resume() { c.throttle.reset() }
+func (c *Share) Resume() { c.throttle.reset() }
 
 // Shrink compresses until no more than goal bytes are in use, for about maxTime at most. It gives up when that does not
 // pay. The owner of tx holds its worker lock and has no partition locked.
 //
 // A replay may take long, so it releases that lock while it encodes. Otherwise INFO would wait for the lock, and all
 // loops would wait for INFO.
-func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTime time.Duration) memory.Result {
+func (c *Share) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTime time.Duration) memory.Result {
 	if !c.Enabled() {
 		return memory.Spent
 	}
@@ -111,14 +113,14 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, 
 }
 
 // shrink begins with the value of SweepFirst, if there is one, and goes on with the sweep.
-func (c *Compressor) shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTime time.Duration) memory.Result {
+func (c *Share) shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTime time.Duration) memory.Result {
 	r, began := &c.throttle, clock.Real.Mono()
 	if !r.mayTry(began) && !tx.HasFirst() {
 		return r.result(began)
 	}
-	u := c.opt.Usage()
+	u := c.usage()
 	mayEvict := u.Evicts() && !caller.Replays()
-	if u.Used+tx.Usage.Unpublished() <= goal && r.result(began) == memory.Working || mayEvict && r.overworked(began) {
+	if u.Used+c.keys.Unpublished(tx) <= goal && r.result(began) == memory.Working || mayEvict && r.overworked(began) {
 		return r.result(began)
 	}
 	s, unlocked := c.selectionFor(compressAll, &u), tx.Locks.WithoutWorkerLock
@@ -139,7 +141,7 @@ func (c *Compressor) shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, 
 		gained = gained || result.saved > 0
 		// A fruitless sweep needs no maxTime, because it runs out of credit within milliseconds.
 		hasTime := !gained && !tx.HasFirst() || now.Sub(began) < maxTime
-		more = hasTime && (r.benefit.good() || tx.HasFirst()) && (!gained || c.opt.Host.Meter.LimitedFor(tx) > goal)
+		more = hasTime && (r.benefit.good() || tx.HasFirst()) && (!gained || c.usedFor(tx) > goal)
 	}
 	if hadCredit && !r.benefit.good() {
 		r.pausedUntil.Store(now.Add(min(pauseFactor*(now.Sub(began)), maxPause)))

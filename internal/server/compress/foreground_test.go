@@ -56,14 +56,17 @@ func TestSearchInVainPauses(t *testing.T) {
 const loadLimit = 4 << 20
 
 // newLoadCompressor returns a Compressor without periodic work, like that of a server that is starting.
-func newLoadCompressor(f *fixture) *Compressor {
+func newLoadCompressor(f *fixture) *Share {
 	zero := func() int64 { return 0 }
 	c := New(Options{
 		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
-		Host:  &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
-		Usage: func() memory.Usage { return memory.Usage{Machine: 1 << 30, MaxMemory: loadLimit, Used: f.ks.Used()} },
-	})
-	c.Configure(true)
+		Host: &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
+		Size: func() int64 { return loadLimit },
+	}).NewShare(f.ks.Rest)
+	f.ks.Rest.Room.Usage = func() memory.Usage {
+		return memory.Usage{Machine: 1 << 30, MaxMemory: loadLimit, Used: f.ks.Used()}
+	}
+	c.Configure(true, []*Share{c})
 	return c
 }
 

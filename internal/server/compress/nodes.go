@@ -244,7 +244,7 @@ func (b *batch) expandNode(t *keyspace.Txn, chain nodecodec.Chain) (more bool) {
 	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now()}
 	search.wants = func(p nodecodec.Position) bool {
 		n := chain.Node(p)
-		return n.State == nodecodec.Compressed && t.Keyspace().Compression.Expansion.Ample(n.Frame)
+		return n.State == nodecodec.Compressed && b.sweep.Share.Room.Ample(n.Frame)
 	}
 	if !search.passing() {
 		search.beginPass()

@@ -108,7 +108,7 @@ func (f *fixture) oneBatch(s selection) tally {
 	c := &f.ks.Compression.Codec
 	e := c.Encoder()
 	defer c.Return(e)
-	var b batch
+	b := batch{sweep: keyspace.Sweep{Share: f.ks.Rest}}
 	b.gather(f.Txn, s)
 	b.encode(e)
 	b.commit(f.Txn)
@@ -173,7 +173,7 @@ func TestCommitSparesANodeThatHasChanged(t *testing.T) {
 	e := c.Codec.Encoder()
 	defer c.Codec.Return(e)
 	for i, change := range changes {
-		var b batch
+		b := batch{sweep: keyspace.Sweep{Share: f.ks.Rest}}
 		for b.tally.gathered == 0 {
 			b.gather(f.Txn, allOnes)
 		}

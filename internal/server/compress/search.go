@@ -3,8 +3,10 @@ package compress
 import (
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/memory"
+	"sigrun/internal/sys/offheap"
 )
 
 // Writers stop looking for values to compress when that does not pay, as among a million counters. That is no proof
@@ -39,7 +41,7 @@ func (s *search) moveTo(stage int32) {
 }
 
 // Compressible returns the value of memory.Usage.Compressible.
-func (c *Compressor) Compressible(u *memory.Usage) bool {
+func (c *Share) Compressible(u *memory.Usage) bool {
 	s := &c.search
 	if s.stage.Load() == inVain && u.MovedFrom(s.level.Load()) {
 		s.stage.CompareAndSwap(inVain, noSearch)
@@ -48,11 +50,11 @@ func (c *Compressor) Compressible(u *memory.Usage) bool {
 }
 
 // Exhausted reports whether compression is on, and a search has found nothing more to gain in memory.
-func (c *Compressor) Exhausted() bool { return c.Enabled() && c.search.stage.Load() == inVain }
+func (c *Share) Exhausted() bool { return c.Enabled() && c.search.stage.Load() == inVain }
 
 // Search starts a search that aims at goal bytes in use, unless one is running or has been in vain. The event fires
 // when it has saved something or has ended.
-func (c *Compressor) Search(goal int64) event.Event {
+func (c *Share) Search(goal int64) event.Event {
 	s := &c.search
 	progress := s.progress.Next()
 	s.goal.Store(goal)
@@ -60,40 +62,63 @@ func (c *Compressor) Search(goal int64) event.Event {
 	if !s.running() {
 		s.progress.Fire()
 	}
+	c.searching.Store(true)
 	c.wake.Raise()
 	return progress
 }
 
-// searchRound does one round of the search, and reports whether there was one to do.
-func (w *worker) searchRound() bool {
-	s := &w.search
-	stage, savedBefore := s.stage.Load(), w.codec.Stats.Saved()
+// searchLap is a round of a search that has begun.
+type searchLap struct {
+	stage       int32
+	end         float64
+	savedBefore int64
+	trained     bool
+}
+
+func (c *Share) saved() int64 {
+	return c.keys.Total().Load(offheap.Saved) - c.codec.Stats.DictionaryBytes.Load()
+}
+
+// searchTurn goes on with the search in c until a round or the turn ends. It reports whether there is a search.
+func (w *worker) searchTurn(c *Share) bool {
+	s, lap, turnEnd := &c.search, &c.searchLap, w.beginTurn()
+	stage := s.stage.Load()
 	if !s.running() {
+		lap.stage = noSearch
 		return false
 	}
-	trained := false
-	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; {
-		u := w.opt.Usage()
+	w.searching.Store(true)
+	if lap.stage != stage {
+		*lap = searchLap{stage: stage, end: c.keys.Rounds() + 1, savedBefore: c.saved()}
+	}
+	for c.keys.Rounds() <= lap.end {
+		u := c.usage()
 		switch {
 		case w.ctx.Err() != nil:
 			return false
 		case s.stage.Load() != stage: // the settings have changed
+			lap.stage = noSearch
 			return true
 		case u.Used <= s.goal.Load()-u.Headroom() || !w.Enabled():
+			lap.stage = noSearch
 			s.moveTo(noSearch)
 			return true
+		case clock.Real.Mono() > turnEnd:
+			return true
 		}
-		if w.batch(compressAll).saved > 0 || u.Used <= s.goal.Load() {
+		if w.batch(c, compressAll).saved > 0 || u.Used <= s.goal.Load() {
 			s.progress.Fire()
 		}
-		trained = w.train(false) || trained
+		lap.trained = w.train(false) || lap.trained
 		// The sweep has skipped the partitions of a slow command, so this round proves nothing.
-		if stall := w.opt.Keyspace.PartitionStall(); stall.Exists() && w.state.Rounds() > end {
+		if stall := w.opt.Keyspace.PartitionStall(); stall.Exists() && c.keys.Rounds() > lap.end {
+			lap.stage = noSearch
 			return event.Wait(w.ctx, stall)
 		}
 	}
-	u := w.opt.Usage()
-	if !w.train(true) && !trained && w.codec.Stats.Saved()-savedBefore < u.Headroom() {
+	lap.stage = noSearch
+	u := c.usage()
+	if !w.train(true) && !lap.trained && c.saved()-lap.savedBefore < u.Headroom() {
 		s.level.Store(u.Level())
 		s.stage.CompareAndSwap(stage, stage+1)
 		s.progress.Fire()

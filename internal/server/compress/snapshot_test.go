@@ -23,8 +23,8 @@ func (r *recorder) Select(dst []byte, db int) []byte {
 	return r.Commands.Select(dst, db)
 }
 
-func (r *recorder) Record(dst []byte, o value.Object) []byte {
-	commands := r.Commands.Record(nil, o)
+func (r *recorder) Record(dst []byte, db int, o value.Object) []byte {
+	commands := r.Commands.Record(nil, db, o)
 	r.saved[strconv.Itoa(r.db)+string(commands)]++
 	return append(dst, commands...)
 }

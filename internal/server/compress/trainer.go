@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math"
 	"sync"
-	"sync/atomic"
 
 	"sigrun/internal/storage/codec"
 )
@@ -19,10 +18,6 @@ import (
 type trainer struct {
 	codec *codec.Codec
 	limit func() int64 // the server's memory limit
-
-	// retryUntil is the sweep round until which incompressible values are tried again, because there is a new
-	// dictionary.
-	retryUntil atomic.Uint64
 
 	mu        sync.Mutex
 	schedules map[codec.Audience]*schedule
@@ -174,16 +169,14 @@ func (t *trainer) take(settle bool) (codec.Audience, [][]byte) {
 	return a, samples
 }
 
-// trained schedules the next training of an audience. adopted says whether the codec uses the new dictionary, and round
-// is the current sweep round.
-func (t *trainer) trained(a codec.Audience, adopted bool, round uint64) {
+// trained schedules the next training of an audience. adopted says whether the codec uses the new dictionary.
+func (t *trainer) trained(a codec.Audience, adopted bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.schedules[a]
 	interval := min(max(s.interval*intervalGrowth, firstInterval), maxInterval)
 	if adopted {
 		interval = firstInterval
-		t.retryUntil.Store(round + 2) // the rest of this round, and a whole one
 	}
 	*s = schedule{wait: interval, interval: interval, last: t.noted}
 }

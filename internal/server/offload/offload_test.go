@@ -33,7 +33,7 @@ const partitions = 2
 
 // fixture is an Offloader with a real keyspace, and a real tier on a simulated disk.
 type fixture struct {
-	*Offloader
+	*Share
 	t          *testing.T
 	ks         *keyspace.Keyspace
 	store      *tier.Store
@@ -75,10 +75,13 @@ func withFixture(t *testing.T, test func(f *fixture)) {
 		f.tx.Cold().Want(true)
 		f.host.Meter = stats.NewMeter(f.ks, f.host.Clients.Load, nil)
 
-		f.Offloader = Start(Options{
-			Keyspace: f.ks, Store: f.store, Clock: clock.Real, Host: &f.host, Logf: f.logf,
-			Goal: func() int64 { return f.ks.Tier.Settings().MaxMemory - f.reserved.Load() },
+		o := New(Options{Keyspace: f.ks, Store: f.store, Clock: clock.Real, Host: &f.host, Logf: f.logf})
+		f.Share = o.NewShare(f.ks.Rest, func() Limits {
+			limit := f.ks.Tier.Settings().MaxMemory
+			return Limits{MaxMemory: limit, Goal: limit - f.reserved.Load(), Used: f.ks.Used(), DiskPart: 1}
 		})
+		o.Configure([]*Share{f.Share})
+		o.Start()
 		defer f.Close()
 		test(f)
 	})

@@ -23,8 +23,8 @@ type repacking struct {
 // Repack compresses a batch of the plain values in a full tier, and reports whether more may be gained that way. Only
 // replays call it, so that they have more room than the server that they repeat. The owner of tx holds its worker lock
 // and no partition. Repack releases the worker lock while it waits.
-func (o *Offloader) Repack(tx *keyspace.Txn, u *memory.Usage) (more bool) {
-	m, r := o.measure(), &o.repacking
+func (s *Share) Repack(tx *keyspace.Txn, u *memory.Usage) (more bool) {
+	m, r := s.measure(), &s.repacking
 	if m.diskFree >= 2*m.batchSize() || u.Outgrown() {
 		return false
 	}
@@ -33,7 +33,7 @@ func (o *Offloader) Repack(tx *keyspace.Txn, u *memory.Usage) (more bool) {
 	if max(u.Used-r.inVainAt, r.inVainAt-u.Used) < u.Headroom() {
 		return false
 	}
-	saved, lapEnded := r.Step(tx, m.batchSize())
+	saved, lapEnded := r.Step(tx, s.keys, m.batchSize())
 	r.saved, r.inVainAt = r.saved+saved, 0
 	if lapEnded {
 		if r.saved < m.batchSize() {

@@ -2,8 +2,8 @@ package offload
 
 import (
 	"cmp"
-	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -21,7 +21,6 @@ import (
 type worker struct {
 	*Offloader
 
-	ctx        context.Context // Stop and Close cancel ctx
 	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
 	pacer      thread.Pacer
@@ -30,6 +29,11 @@ type worker struct {
 	retryAt   clock.Mono // when the backoff after a failed write ends
 	fullSince clock.Mono // when writes began to fail with tier.ErrFull; 0 after a successful write
 
+	share *Share // that of the present step
+}
+
+// scans is where the worker stands with one Share.
+type scans struct {
 	nextScanAt   clock.Mono // the earliest time for the next scan or recall
 	commandsSeen uint64     // the server's command count at the last scan or recall
 	// lapsAtLastActivity is the CLOCK hand's position when the worker last noticed a command or recalled a value.
@@ -51,21 +55,36 @@ func (w *worker) run() {
 		}
 		w.opt.Store.FollowFreeSpace()
 		for more := true; more && w.ctx.Err() == nil; w.pacer.Yield() {
-			w.publish()
-			more = w.step()
-			w.publish()
-			w.progress.Fire()
+			more = w.round()
 		}
-		w.logState()
+		for _, w.share = range *w.shares.Load() {
+			w.logState()
+		}
 	}
+}
+
+// round takes a step in each Share that needs one, and reports whether another round should follow at once.
+func (w *worker) round() (more bool) {
+	for i, s := range *w.shares.Load() {
+		// The first Share also looks after the file. Another one has nothing to do while it is far from its limits.
+		if m := s.publish(); i > 0 && m.used <= m.highWatermark() && m.diskFree >= 0 {
+			continue
+		}
+		w.share = s
+		more = w.step() || more
+		s.publish()
+		w.progress.Fire()
+	}
+	w.publishAll()
+	return more
 }
 
 // step carries out the policy's next action, and reports whether another step should follow at once.
 func (w *worker) step() (more bool) {
 	invariant.Assert(w.transfer.Bytes == 0, "offload: the last step has left a batch behind")
-	m, now := w.measure(), clock.Real.Mono()
-	active := w.commands.Load() != w.commandsSeen || w.hand.Laps() < w.lapsAtLastActivity+2
-	m.mayScan = active && now >= w.nextScanAt
+	m, now := w.share.measure(), clock.Real.Mono()
+	active := w.commands.Load() != w.share.commandsSeen || w.share.hand.Laps() < w.share.lapsAtLastActivity+2
+	m.mayScan = active && now >= w.share.nextScanAt
 	m.backingOff = now < w.retryAt
 	switch next := m.nextAction(); next {
 	case offloadBatch:
@@ -91,7 +110,7 @@ func (w *worker) step() (more bool) {
 
 // offload moves about batchSize bytes of values to the tier.
 func (w *worker) offload(batchSize int64) (more bool) {
-	w.fillBatch(w.hand.Gather, batchSize, batchSize)
+	w.fillBatch(w.share.hand.Gather, batchSize, batchSize)
 	if w.transfer.Bytes == 0 {
 		// Try again. This terminates, because each lap of the CLOCK hand skips fewer values, and corrects the estimate
 		// of the memory that cannot be offloaded.
@@ -104,7 +123,7 @@ func (w *worker) offload(batchSize int64) (more bool) {
 func (w *worker) recall(batchSize, limit int64) (more bool) {
 	invariant.Assert(batchSize <= limit, "offload: a recalled batch would be offloaded again")
 	began, recalled := w.beginScan(), w.tier.Stats().Recalled
-	w.fillBatch(w.hand.GatherCold, batchSize, limit)
+	w.fillBatch(w.share.hand.GatherCold, batchSize, limit)
 	if w.transfer.Bytes > 0 {
 		_ = w.moveBatch() // a value that cannot be read stays cold
 	}
@@ -112,7 +131,7 @@ func (w *worker) recall(batchSize, limit int64) (more bool) {
 		w.delayNextScan(began)
 		return false
 	}
-	w.lapsAtLastActivity = w.hand.Laps()
+	w.share.lapsAtLastActivity = w.share.hand.Laps()
 	return true
 }
 
@@ -120,8 +139,8 @@ func (w *worker) recall(batchSize, limit int64) (more bool) {
 // memory. An estimate that is too high would otherwise stop offloading for good.
 func (w *worker) scan() {
 	began := w.beginScan()
-	for end := w.hand.Laps() + 1; clock.Real.Mono().Sub(began) < time.Millisecond && w.hand.Laps() <= end; {
-		if stall := w.advance(w.hand.Gather, 0); stall.Exists() {
+	for end := w.share.hand.Laps() + 1; clock.Real.Mono().Sub(began) < time.Millisecond && w.share.hand.Laps() <= end; {
+		if stall := w.advance(w.share.hand.Gather, 0); stall.Exists() {
 			break
 		}
 	}
@@ -130,8 +149,8 @@ func (w *worker) scan() {
 
 // beginScan records whether commands have run since the last scan, and returns the current time.
 func (w *worker) beginScan() clock.Mono {
-	if commands := w.commands.Load(); commands != w.commandsSeen {
-		w.commandsSeen, w.lapsAtLastActivity = commands, w.hand.Laps()
+	if commands := w.commands.Load(); commands != w.share.commandsSeen {
+		w.share.commandsSeen, w.share.lapsAtLastActivity = commands, w.share.hand.Laps()
 	}
 	return clock.Real.Mono()
 }
@@ -139,7 +158,7 @@ func (w *worker) beginScan() clock.Mono {
 // delayNextScan limits the scans that move no value to 1% of the time.
 func (w *worker) delayNextScan(began clock.Mono) {
 	now := clock.Real.Mono()
-	w.nextScanAt = now.Add(100 * (now.Sub(began)))
+	w.share.nextScanAt = now.Add(100 * (now.Sub(began)))
 }
 
 // gatherFunc is keyspace.Hand.Gather or GatherCold.
@@ -147,9 +166,10 @@ type gatherFunc func(tx *keyspace.Txn, batch *keyspace.Transfer, limit int64) (s
 
 // fillBatch calls gather with limit until the transfer holds batchSize bytes, for one lap at most.
 func (w *worker) fillBatch(gather gatherFunc, batchSize, limit int64) {
-	for end := w.hand.Laps() + 1; w.transfer.Bytes < batchSize && w.hand.Laps() <= end && w.ctx.Err() == nil; {
+	hand := w.share.hand
+	for end := hand.Laps() + 1; w.transfer.Bytes < batchSize && hand.Laps() <= end && w.ctx.Err() == nil; {
 		if stall := w.advance(gather, limit); stall.Exists() {
-			w.hand.AwaitPartition(w.ctx)
+			hand.AwaitPartition(w.ctx)
 		}
 	}
 }
@@ -157,12 +177,12 @@ func (w *worker) fillBatch(gather gatherFunc, batchSize, limit int64) {
 // advance moves the CLOCK hand over a few records. If slow commands hold all partitions, it returns an event to wait
 // for.
 func (w *worker) advance(gather gatherFunc, limit int64) (stall event.Event) {
-	lap := int(w.hand.Laps())
+	lap := int(w.share.hand.Laps())
 	w.workerLock.Lock()
 	stall = gather(w.tx, &w.transfer, limit)
 	w.workerLock.Unlock()
-	if int(w.hand.Laps()) != lap {
-		w.nextReadPeriod()
+	if int(w.share.hand.Laps()) != lap {
+		w.share.nextReadPeriod()
 	}
 	return stall
 }
@@ -238,10 +258,13 @@ var advice = map[stats.TierState]string{
 // logState logs why memory use stays above the high watermark. A full cache keeps entering and leaving the same state,
 // so a message is repeated once an hour at most.
 func (w *worker) logState() {
-	m, now := w.measure(), clock.Real.Mono()
-	due := m.state() != w.loggedState || now.Sub(w.loggedAt) > time.Hour
+	m, now := w.share.measure(), clock.Real.Mono()
+	due := m.state() != w.share.loggedState || now.Sub(w.share.loggedAt) > time.Hour
 	if text := advice[m.state()]; text != "" && due && m.used > m.highWatermark() {
-		w.loggedState, w.loggedAt = m.state(), now
+		w.share.loggedState, w.share.loggedAt = m.state(), now
+		if db := w.share.keys.DB; db >= 0 {
+			text = fmt.Sprintf("Database %d has its own part of the memory and of the tier. %s", db, text)
+		}
 		w.opt.Logf(logs.Notice, "%s", text)
 	}
 }

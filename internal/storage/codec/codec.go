@@ -56,6 +56,9 @@ func (s *Stats) Saved() int64 {
 	return s.PlainBytes.Load() - s.FrameBytes.Load() - leastSaving*s.Frames.Load() - s.DictionaryBytes.Load()
 }
 
+// Saved is the part of Stats.Saved that a stored copy of f makes up.
+func (f Frame) Saved() int64 { return int64(f.Length-len(f.Body)) - leastSaving }
+
 // MaxDictionaries is how many dictionaries can be alive. While there are that many, Train adopts no other.
 const MaxDictionaries = 64
 

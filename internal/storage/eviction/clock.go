@@ -34,8 +34,7 @@ type Clock struct {
 
 // Set takes the time, and the present settings.
 func (c *Clock) Set(ms clock.UnixMilli, s *Settings) {
-	c.settings, c.policy = s, s.Policy()
-	c.lrm = c.policy.LRM()
+	c.Follow(s)
 	c.lru = uint32(ms.Unix()) & accessMask
 	c.minutes = uint32(int64(ms)/60000) & 0xffff
 	c.factor, c.decay = uint32(s.logFactor.Load()), uint32(s.decay.Load())
@@ -44,7 +43,13 @@ func (c *Clock) Set(ms clock.UnixMilli, s *Settings) {
 	}
 }
 
-// Policy is the policy at the time of Set.
+// Follow turns to records under another policy. The other settings are the same.
+func (c *Clock) Follow(s *Settings) {
+	c.settings, c.policy = s, s.Policy()
+	c.lrm = c.policy.LRM()
+}
+
+// Policy is the policy at the time of Set or Follow.
 func (c *Clock) Policy() Policy { return c.policy }
 
 // SeesReads reports whether reads count as accesses. Under an LRM policy they do not.

@@ -59,6 +59,11 @@ func (s *Settings) Set(p Policy, samples, logFactor, decay int) {
 	s.decay.Store(int32(decay))
 }
 
+// Copy takes the settings of from, but the policy p.
+func (s *Settings) Copy(from *Settings, p Policy) {
+	s.Set(p, from.Samples(), int(from.logFactor.Load()), int(from.decay.Load()))
+}
+
 // SetDefaults takes the defaults of the four settings.
 func (s *Settings) SetDefaults() { s.Set(NoEviction, 5, 10, 1) }
 

@@ -48,9 +48,10 @@ const wholeBucket = math.MaxInt
 // adaptiveOf returns the adaptiveTable of tb, and creates it if necessary.
 func (ks *Keyspace) adaptiveOf(part *partition, tb *table) *adaptiveTable {
 	if tb.adaptive == nil {
-		a := &adaptiveTable{ks: ks, part: part, tb: tb, volatile: ks.Policy().Volatile(), unseen: wholeBucket}
+		a := &adaptiveTable{ks: ks, part: part, tb: tb, unseen: wholeBucket}
+		a.volatile = tb.account.policy.Policy().Volatile()
 		a.policy = adaptive.NewPolicy(a)
-		a.recent = ks.generations.NewRecent()
+		a.recent = tb.account.Share().generations.NewRecent()
 		a.recent.Count(tb.d.Count(a.volatile, nil))
 		a.accountSize()
 		tb.adaptive = a
@@ -66,7 +67,7 @@ func (tb *table) dropAdaptive() {
 	}
 }
 
-// account brings Keyspace.Used and the counts of Keyspace.generations up to date.
+// account brings Keyspace.Used and the counts of Share.generations up to date.
 func (a *adaptiveTable) account() {
 	a.recent.Report(a.tb.d.Count(a.volatile, nil))
 	a.accountSize()
@@ -80,7 +81,7 @@ func (a *adaptiveTable) accountSize() {
 }
 
 func (a *adaptiveTable) setSize(size int) {
-	a.ks.AddUsed(int64(size - a.size))
+	a.tb.charge(int64(size - a.size))
 	a.ks.policyUsed.Add(int64(size - a.size))
 	a.size = size
 }
@@ -88,16 +89,11 @@ func (a *adaptiveTable) setSize(size int) {
 // PolicyBytes is the part of Used that an adaptive policy takes. It lies on the Go heap.
 func (ks *Keyspace) PolicyBytes() int64 { return ks.policyUsed.Load() }
 
-// restartAdaptive resets the adaptive state of all tables after the eviction policy has changed. All partitions must be
-// locked.
-func (ks *Keyspace) restartAdaptive() {
-	for _, part := range ks.partitions {
-		for _, tb := range ks.tablesFrom(part, 0) {
-			tb.dropAdaptive()
-			if ks.Policy().Adaptive() && tb.d.Len() > 0 {
-				ks.adaptiveOf(part, tb).converting = true
-			}
-		}
+// restartAdaptive resets the adaptive state of tb after its policy or its Share has changed.
+func (ks *Keyspace) restartAdaptive(part *partition, tb *table) {
+	tb.dropAdaptive()
+	if tb.account.policy.Policy().Adaptive() && tb.d.Len() > 0 {
+		ks.adaptiveOf(part, tb).converting = true
 	}
 }
 
@@ -179,7 +175,7 @@ func (tb *table) age(o value.Object) adaptive.Age {
 // before it unlocks the partition.
 func (c *Snapshot) showAge(tb *table, o value.Object) (access uint32) {
 	access = o.Rec.Access()
-	if c.hasAges {
+	if tb.snapshotAges {
 		o.Rec.SetAccess(eviction.WithState(access, adaptive.State(tb.age(o))))
 	}
 	return access

@@ -259,6 +259,7 @@ func TestAdaptiveKeepsLocksInADatabaseOfTheirOwn(t *testing.T) {
 func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
 	c := newCache(t, false, eviction.AllKeysAdaptive, 1)
 	c.withKey("lock", c.acquire)
+	c.evictor.turnTo(c.ks.Rest)
 	c.evictor.rotate(c.Txn, eviction.AllKeysAdaptive)
 	victim, _ := c.evictor.pool.Pop()
 	c.withKey("lock", func(k Key) { c.Delete(k) })

@@ -12,11 +12,7 @@ func (t *Txn) Audience(key []byte, o value.Object) codec.Audience {
 	if !c.HasAudiences() {
 		return 0
 	}
-	db := t.DB()
-	if t.db == stagedDB {
-		db = t.staged.db
-	}
-	return c.Audiences.Of(db, key, o.TypeName())
+	return c.Audiences.Of(t.number(), key, o.TypeName())
 }
 
 // Audience is Txn.Audience for a value that Next visits.

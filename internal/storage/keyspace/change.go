@@ -48,7 +48,7 @@ func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 	if !t.access.SeesReads() && !gone {
 		t.renew(k)
 	}
-	if t.ks.Policy().Adaptive() && !gone {
+	if t.policy().Adaptive() && !gone {
 		part.selected(t).noteRecent(t, k)
 	}
 	if t.Tiered() && !gone {

@@ -46,11 +46,18 @@ type coldState struct {
 type recordCopy struct {
 	heap   *offheap.Heap
 	record offheap.Ref
+	payer  *offheap.Account // the command may have turned to another database by the time that the copy is freed
 }
+
+func copyIn(h *offheap.Heap, record offheap.Ref) recordCopy { return recordCopy{h, record, h.Account} }
 
 func (c recordCopy) object() value.Object { return value.ObjectAt(c.heap, c.record) }
 
-func (c recordCopy) free() { value.FreeRecord(c.heap, c.record) }
+func (c recordCopy) free() {
+	c.heap.Account, c.payer = c.payer, c.heap.Account
+	value.FreeRecord(c.heap, c.record)
+	c.heap.Account = c.payer
+}
 
 type coldCopy struct {
 	recordCopy
@@ -218,7 +225,7 @@ func (c Cold) Load(o value.Object) (value.Object, error) {
 		s.tier.noteUnreadable(o, err)
 		return o, &ColdError{err}
 	}
-	copied := coldCopy{recordCopy: recordCopy{o.Heap, o.Load(stored)}}
+	copied := coldCopy{recordCopy: copyIn(o.Heap, o.Load(stored))}
 	if s.copies == nil {
 		s.copies = map[uint32]coldCopy{}
 	}
@@ -297,7 +304,7 @@ func (l *location) readable(t *Txn) value.Object {
 func (l *location) readTiered(t *Txn, k Key) value.Object {
 	stub := l.object()
 	if !stub.Cold() {
-		l.part.recency.noteRead(k.Hash)
+		l.part.recency(t.account.Share()).noteRead(k.Hash)
 		return stub
 	}
 	if !t.cold.wanted {
@@ -310,9 +317,9 @@ func (l *location) readTiered(t *Txn, k Key) value.Object {
 	}
 	c.counted = true
 	t.cold.copies[id] = c
-	if t.cold.tier.noteRead(stub) {
+	if t.account.Share().Tier.noteRead(stub) {
 		l.recallIfCopied(t, k)
-		l.part.recency.noteRead(k.Hash)
+		l.part.recency(t.account.Share()).noteRead(k.Hash)
 	}
 	return o
 }
@@ -351,7 +358,7 @@ func (l *location) replaceStub(t *Txn, record offheap.Ref) {
 
 // noteWrite notes that k has been written, in a keyspace with a tier.
 func (t *Txn) noteWrite(part *partition, k Key) {
-	part.recency.noteWrite(k.Hash)
+	part.recency(t.account.Share()).noteWrite(k.Hash)
 	if t.cold.tier.settings.Load().Always {
 		t.noteTouched(k)
 	}

@@ -146,9 +146,9 @@ func (c *Snapshot) scanBacklog(p *coldBacklog, records int, put func([]byte)) {
 		if stub.IsString() && len(stored) > codec.MaxLength { // it is not compressed, and too long to copy
 			c.walker.Finish(own, put)
 			own = own[:0]
-			c.saveColdText(stub, stored, put)
+			c.saveColdText(db, stub, stored, put)
 		} else {
-			withCopy(stub, stored, func(o value.Object) { own = c.walker.Record(own, o) })
+			withCopy(stub, stored, func(o value.Object) { own = c.walker.Record(own, db, o) })
 		}
 		c.saved.Add(1)
 		return true
@@ -166,8 +166,8 @@ func (c *Snapshot) scanBacklog(p *coldBacklog, records int, put func([]byte)) {
 }
 
 // saveColdText saves the cold string o, whose bytes are text. Its database is selected.
-func (c *Snapshot) saveColdText(o value.Object, text []byte, put func([]byte)) {
-	head, tail, _ := c.writers.Ends(o, -1)
+func (c *Snapshot) saveColdText(db int, o value.Object, text []byte, put func([]byte)) {
+	head, tail, _ := c.writers.Ends(db, o, -1)
 	put(head)
 	for more := c.textSaver(o.Rec.Key(), text, put); more(); {
 	}

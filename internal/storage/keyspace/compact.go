@@ -100,7 +100,7 @@ func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 			continue
 		}
 		var tb *table
-		s.table, tb = t.ks.nextTable(s.part, s.table)
+		s.table, tb = t.ks.nextTable(s.part, nil, s.table)
 		if tb == nil {
 			s.part.heap.ReleaseKept() // up to 64 KB in each partition, which a small dataset notices
 			c.partitions = slices.Delete(c.partitions, c.turn, c.turn+1)
@@ -113,6 +113,7 @@ func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 
 func (c *Compaction) resumeTable(s *partitionCompaction, tb *table) {
 	m := &c.Mover
+	s.part.use(tb.account)
 	s.pos = tb.d.Defrag(m, s.pos, func(r offheap.Ref) offheap.Ref {
 		before := m.Moved
 		r = m.Move(r, offheap.Records)
@@ -137,6 +138,7 @@ func (c *Compaction) resumeValue(ks *Keyspace, s *partitionCompaction) {
 	v := &s.large[last]
 	l := location{part: s.part, tb: ks.tableAt(s.part, v.table)}
 	if l.tb != nil && l.seek(v.key) { // a Staging may have ended meanwhile
+		s.part.use(l.tb.account)
 		v.cursor = c.value(s.part, l.object(), v.cursor)
 		if v.cursor != nil {
 			return

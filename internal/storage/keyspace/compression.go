@@ -25,21 +25,36 @@ type Compression struct {
 	// the keyspace is in use.
 	Always bool
 
-	nodes      nodecodec.Shared
+	nodes nodecodec.Shared
+}
+
+// nodePolicy implements nodecodec.Policy.
+type nodePolicy struct{ ks *Keyspace }
+
+func (p nodePolicy) AdmitNode(h *offheap.Heap, f codec.Frame, uses *codec.ReadCount, edit bool) bool {
+	return p.ks.Compression.Expansion.AdmitNode(&p.ks.shareOfHeap(h).Room, f, uses, edit)
+}
+
+// sweepState is the position of the Sweeps of one Share.
+type sweepState struct {
 	unfinished atomic.Bool     // the sweep is in the middle of a long value; see Sweep.Again
 	turn       atomic.Uint64   // number of partitions that the sweep has finished or skipped, over all rounds
 	positions  []sweepPosition // sweep position in each partition, guarded by that partition's lock
 }
 
-// Rounds is how often the sweep has passed all partitions. It grows by a fraction with each partition.
-func (c *Compression) Rounds() float64 { return float64(c.turn.Load()) / float64(len(c.positions)) }
+// Rounds is how often the sweep of s has passed all partitions. It grows by a fraction with each partition.
+func (s *Share) Rounds() float64 {
+	return float64(s.sweep.turn.Load()) / float64(len(s.sweep.positions))
+}
 
-// Sweep is one worker's handle on the continuous scan for values to compress. All Sweeps of a keyspace share one
+// Sweep is one worker's handle on the continuous scan for values to compress. All Sweeps of a Share have one
 // position. They finish a partition before they start the next, so that whole slabs of uncompressed values become free.
 // They wait for a partition only in the middle of a long value, and never for a slow command.
 //
-// The zero value is ready. For Next and TryLock, the owner of t holds its worker lock and has no partition locked.
+// Set Share before use. For Next and TryLock, the owner of t holds its worker lock and has no partition locked.
 type Sweep struct {
+	// Share has the keys that Next visits.
+	Share *Share
 	// Visited is the number of records and buckets that the last call of Next has looked at.
 	Visited int
 	// Skipped reports whether a busy partition or a frozen value has been skipped since the last call of Next began.
@@ -72,7 +87,7 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 		s.visitNewest(t, visit)
 		return
 	}
-	c := &t.ks.Compression
+	c := &s.Share.sweep
 	turn := c.turn.Load()
 	s.at.part = t.ks.partitions[turn%uint64(len(t.ks.partitions))]
 	if !s.TryLock(t) {
@@ -81,7 +96,7 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 		return
 	}
 	defer t.Unlock()
-	if ended := s.advance(t, s.at.part, &c.positions[s.at.part.index], visit); ended {
+	if ended := s.advance(t, s.at.part, s.Share, &c.positions[s.at.part.index], visit); ended {
 		c.turn.CompareAndSwap(turn, turn+1)
 	}
 	c.unfinished.Store(s.again)
@@ -92,16 +107,19 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 func (s *Sweep) Again() { s.again = true }
 
 // advance visits the next records of a locked partition, from position p on. It reports whether it has reached the end
-// of the partition, in which case it resets p.
-func (s *Sweep) advance(t *Txn, part *partition, p *sweepPosition, visit func(int, value.Object) bool) (ended bool) {
+// of the partition, in which case it resets p. Unless only is nil, the records are those of that Share.
+func (s *Sweep) advance(
+	t *Txn, part *partition, only *Share, p *sweepPosition, visit func(int, value.Object) bool,
+) (ended bool) {
 	s.at.part, s.Visited = part, 0
 	for more := true; more && s.Visited < sweepRecords; {
 		var tb *table
-		p.table, tb = t.ks.nextTable(part, p.table)
+		p.table, tb = t.ks.nextTable(part, only, p.table)
 		if tb == nil {
 			*p = sweepPosition{}
 			return true
 		}
+		t.use(part, tb.account)
 		more = s.bucket(tb, p, visit)
 	}
 	return false
@@ -150,7 +168,7 @@ func (s *Sweep) TryLock(t *Txn) bool {
 		}
 	}
 	// One queue may be all that there is to compress. Skipping it would look as if compression could not help.
-	if t.ks.Compression.unfinished.Load() && !t.Locks.LockPartitionUnlessStalled(s.at.part.index).Exists() {
+	if s.Share.sweep.unfinished.Load() && !t.Locks.LockPartitionUnlessStalled(s.at.part.index).Exists() {
 		return true
 	}
 	s.Skipped = true
@@ -164,6 +182,9 @@ func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 		return s.findNewest(t)
 	}
 	s.at.tb = t.ks.tableAt(s.at.part, table)
+	if s.at.tb != nil {
+		t.use(s.at.part, s.at.tb.account)
+	}
 	return s.seek(k)
 }
 

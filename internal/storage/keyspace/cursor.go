@@ -27,6 +27,7 @@ func (p *position) scan(part *partition, tb *table, want func(int) bool, buckets
 func (part *partition) scan(
 	tb *table, pos uint64, want func(int) bool, buckets int, refs []offheap.Ref, visit func(value.Object),
 ) ([]offheap.Ref, uint64) {
+	part.use(tb.account)
 	for range buckets {
 		refs, pos = tb.d.ScanSome(part.heap, pos, want, refs)
 		if pos == 0 {

@@ -35,7 +35,7 @@ func (t *Txn) Decoded(o value.Object) value.Object {
 	if !o.NeedsDecoding() {
 		return o
 	}
-	d, copied := &t.decoded, recordCopy{o.Heap, o.Decode()}
+	d, copied := &t.decoded, copyIn(o.Heap, o.Decode())
 	d.any, d.copies = true, append(d.copies, copied)
 	d.copiedBytes += copied.object().PlainSize()
 	return copied.object()
@@ -46,8 +46,11 @@ func (t *Txn) DecodedBytes() int { return t.decoded.copiedBytes }
 
 // BeginUnadmitted is called before a command for which nobody has made room: one of a transaction, script or replay.
 func (t *Txn) BeginUnadmitted() {
-	u, used, grown := &t.Usage, t.ks.Used(), t.ks.space.Grown()
-	if t.ks.Relieve != nil && max(used-u.checkedAt, u.checkedAt-used, grown-u.grownAt) > maxBudget {
+	u, share, grown := &t.Usage, t.Share(), t.ks.space.Grown()
+	used := share.Used()
+	moved := max(used-u.checkedAt, u.checkedAt-used, grown-u.grownAt) > maxBudget
+	if t.ks.Relieve != nil && (moved || u.strained && share != u.checkedIn) {
+		u.checkedIn = share
 		u.checkedAt, u.grownAt, u.strained = used, grown, t.ks.Relieve(t)
 	}
 	if t.Usage.strained || t.ks.Compression.Always {
@@ -66,7 +69,7 @@ func (t *Txn) noteStored(k Key) {
 func (t *Txn) expandToEdit(k Key, o value.Object) {
 	if o.Compressed() {
 		policy := &t.ks.Compression.Expansion
-		if policy.Admit(o.Frame(), o.Reads(), true, t.now.Unix()) {
+		if policy.Admit(&t.account.Share().Room, o.Frame(), o.Reads(), true, t.now.Unix()) {
 			policy.Mark(k.Hash)
 		} else {
 			const compressionCost = 8 // times as long as decoding

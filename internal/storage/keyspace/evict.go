@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"slices"
 
 	"sigrun/internal/base/event"
@@ -32,22 +33,33 @@ import (
 
 // Evictor chooses and deletes the keys to evict. It is not safe for concurrent use.
 type Evictor struct {
+	// Share has the keys that Evict may delete. It is the Rest while it is nil.
+	Share *Share
 	// Stall exists if a slow command stopped the last call of Evict or AwaitCommands. It fires when that command
 	// releases the partition.
 	Stall event.Event
 	// SparedBytes makes Evict avoid cold keys while their records together take no more memory than this.
 	SparedBytes int64
 
+	random *rng.Source
+	refs   []offheap.Ref
+	sizes  partitionSizes
+
+	*selection // of Share
+	selections map[*Share]*selection
+	shares     *shares // Keyspace.shares, when selections was empty
+}
+
+// selection is how far an Evictor has come in choosing among the keys of one Share.
+type selection struct {
+	share    *Share
 	pool     eviction.Pool
-	random   *rng.Source
-	refs     []offheap.Ref
 	nextDB   int    // under a random policy, the databases take turns
 	nextHash uint64 // selects the bucket of the next sample
 	// sampled is the number of keys per database sampled in advance. Each eviction uses up maxmemory-samples of them.
 	sampled  int
-	sizes    partitionSizes
 	rotation rotation
-	failedAt int64 // Keyspace.Used when Evict last found only spared keys
+	failedAt int64 // Share.Used when Evict last found only spared keys
 }
 
 // NewEvictor returns an Evictor for use by one goroutine at a time.
@@ -61,7 +73,8 @@ type Hashes map[uint64]bool
 // The caller holds its worker lock and has no partition locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	defer t.Select(t.db)
-	tries, used := maxTries, t.ks.Used()
+	e.turnTo(cmp.Or(e.Share, t.ks.Rest))
+	tries, used := maxTries, e.share.Used()
 	if used == e.failedAt {
 		tries = 1 // a server that refuses writes calls Evict for its reads too
 	}
@@ -69,11 +82,24 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	switch {
 	case freed > 0 || e.SparedBytes == 0 || e.Stall.Exists():
 		return freed
-	case !t.ks.Policy().Volatile() || e.hasResidentVolatileKeys(t):
+	case !e.share.Policy().Volatile() || e.hasResidentVolatileKeys(t):
 		return e.search(t, except, 0, maxTries)
 	}
 	e.failedAt = used
 	return 0
+}
+
+func (e *Evictor) turnTo(s *Share) {
+	if shares := s.ks.shares.Load(); shares != e.shares { // or the Shares that are gone would stay in memory
+		e.shares, e.selections, e.selection = shares, map[*Share]*selection{}, nil
+	}
+	if e.selection != nil && e.share == s {
+		return
+	}
+	if e.selections[s] == nil {
+		e.selections[s] = &selection{share: s}
+	}
+	e.selection = e.selections[s]
 }
 
 // maxTries is how many samples Evict takes before it gives up.
@@ -82,7 +108,7 @@ const maxTries = 100
 // hasResidentVolatileKeys reports whether more keys have an expiry than are cold, so that one of them is in memory.
 func (e *Evictor) hasResidentVolatileKeys(t *Txn) bool {
 	keys := 0
-	for _, db := range t.ks.populated[volatileKeys].dbs() {
+	for _, db := range e.share.populated[volatileKeys].dbs() {
 		for i := range db.partitionsFrom(0) {
 			if part := t.ks.partitions[i]; e.lock(t, part) {
 				keys += part.tableOf(db.number).d.Expires()
@@ -90,17 +116,19 @@ func (e *Evictor) hasResidentVolatileKeys(t *Txn) bool {
 			}
 		}
 	}
-	return int64(keys) > t.ks.Tier.store.Stats.Values.Load()
+	return int64(keys) > e.share.coldKeys()
 }
 
+func (s *Share) coldKeys() int64 { return s.Total().Load(offheap.ColdValues) }
+
 // isSpared reports whether o is cold, and all cold keys would fit into sparedBytes if they had the size of o's record.
-func (tr *Tier) isSpared(o value.Object, sparedBytes int64) bool {
-	return o.Cold() && int64(o.Rec.Size())*tr.store.Stats.Values.Load() <= sparedBytes
+func (s *Share) isSpared(o value.Object, sparedBytes int64) bool {
+	return o.Cold() && int64(o.Rec.Size())*s.coldKeys() <= sparedBytes
 }
 
 // search evicts the first candidate that it may, from up to the given number of samples.
 func (e *Evictor) search(t *Txn, except Hashes, sparedBytes int64, tries int) int64 {
-	p, samples := t.ks.Policy(), t.ks.policy.Samples()
+	p, samples := e.share.Policy(), t.ks.settings.Samples()
 	if e.Stall.Fired() {
 		e.Stall = t.ks.PartitionStall()
 	}
@@ -113,13 +141,13 @@ func (e *Evictor) search(t *Txn, except Hashes, sparedBytes int64, tries int) in
 		}
 		e.sampled = max(e.sampled-samples, 0)
 		for c, ok := e.pool.Pop(); ok; c, ok = e.pool.Pop() {
-			indexed := t.ks.otherUsed.Load()
+			indexed := e.share.Total().Load(offheap.Other)
 			size := int64(0)
 			if !except[c.Hash] {
 				size = e.take(t, p, c, sparedBytes)
 			}
 			if size > 0 {
-				return size + max(0, indexed-t.ks.otherUsed.Load())
+				return size + max(0, indexed-e.share.Total().Load(offheap.Other))
 			}
 			if p.Adaptive() {
 				e.readmit(t, c)
@@ -162,14 +190,16 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate, sparedBy
 	defer t.Unlock()
 	k := Key{B: c.Key, Hash: c.Hash}
 	var l location
-	evictable := !t.Hidden(k.B) && t.find(k, &l) && (!p.Volatile() || l.object().Rec.HasExpiry())
-	if !evictable || t.ks.Tier.isSpared(l.object(), sparedBytes) || t.access.Score(p, l.object().Rec) < c.Score {
+	// The settings may have changed since the sample.
+	isStillOurs := t.Share() == e.share && e.share.Policy() == p
+	evictable := isStillOurs && !t.Hidden(k.B) && t.find(k, &l) && (!p.Volatile() || l.object().Rec.HasExpiry())
+	if !evictable || e.share.isSpared(l.object(), sparedBytes) || t.access.Score(p, l.object().Rec) < c.Score {
 		return 0
 	}
 	if a := l.tb.adaptive; a != nil && a.IsRecent(k.Hash) {
 		return 0
 	}
-	t.ks.Compression.Expansion.NoteVictim(t.inSteadyUse(k, l.object()))
+	e.share.Room.NoteVictim(t.inSteadyUse(k, l.object()))
 	before := l.part.heap.Used()
 	// Count the bytes that will be freed in the background, or the caller would evict more keys to make up for them.
 	later := int64(0)
@@ -189,7 +219,7 @@ func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 	if p.Random() {
 		e.pool.Clear()
 	}
-	dbs := t.ks.populated[scopeOf(p)].dbs()
+	dbs := e.share.populated[scopeOf(p)].dbs()
 	hash, fewest := e.nextHash, 0
 	e.nextHash = e.random.Uint64()
 	for i := range dbs {
@@ -242,7 +272,8 @@ func (e *Evictor) samplePartition(t *Txn, p eviction.Policy, part *partition, po
 		t.forgetIfEmpty(part, scopeOf(p))
 		return 0
 	}
-	want := t.ks.policy.Samples()
+	t.use(part, part.selected(t).account)
+	want := t.ks.settings.Samples()
 	for buckets := 0; got < want && buckets < 64+d.Len(); buckets++ {
 		if p.Volatile() && !d.Volatile(part.heap, pos) {
 			pos = e.random.Uint64()
@@ -301,20 +332,7 @@ func (e *Evictor) offer(t *Txn, p eviction.Policy, r dict.Rec) {
 	}
 }
 
-// SetPolicy changes how keys are chosen for eviction; see eviction.Settings.Set. All partitions are locked, or not in
-// use yet.
-func (ks *Keyspace) SetPolicy(p eviction.Policy, samples, logFactor, decay int) {
-	before := ks.Policy()
-	ks.policy.Set(p, samples, logFactor, decay)
-	if p != before {
-		ks.restartAdaptive()
-	}
-}
-
-// Policy is the current policy.
-func (ks *Keyspace) Policy() eviction.Policy { return ks.policy.Policy() }
-
-// Access interprets the access bits of records, as of t's frozen time.
+// Access interprets the access bits of the record that t has found last, as of t's frozen time.
 func (t *Txn) Access() *eviction.Clock { return &t.access }
 
 // renew resets the idle time of k when it is modified under an LRM policy. A key that is still being created needs no

@@ -79,7 +79,7 @@ func (t *Txn) sampledAccess(k sampledKey) *forecast.Access {
 		if !hasHash(o.Rec, k.hash) || t.Expiry().Hides(o) {
 			continue
 		}
-		if t.ks.Policy().Volatile() && !o.Rec.HasExpiry() {
+		if t.ks.Rest.Policy().Volatile() && !o.Rec.HasExpiry() {
 			return nil
 		}
 		s.value.o, s.access.Value = o, &s.value

@@ -38,6 +38,7 @@ const freezeFrom = 256
 type frozen struct {
 	class      *value.Class
 	db         int
+	account    *Account // MOVE may change it; guarded by the lock of part
 	kind       dict.Kind
 	word       uint64
 	structure  unsafe.Pointer
@@ -75,8 +76,8 @@ func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 		return false
 	}
 	f.class, f.db, f.kind = o.Class(), db, o.Rec.Kind()
-	f.key = bytes.Clone(o.Rec.Key())
-	f.head, f.tail, f.typ = c.writers.Ends(o, n)
+	f.key, f.account = bytes.Clone(o.Rec.Key()), accountOf(part.heap)
+	f.head, f.tail, f.typ = c.writers.Ends(db, o, n)
 	f.word, f.structure = o.Rec.Word(), structureOf(o)
 	part.take(f)
 	c.enqueue(f)
@@ -96,7 +97,7 @@ func (c *Snapshot) freezeText(db int, o value.Object) bool {
 	if ok {
 		c.ks.frozenTexts.Add(1)
 		f := &frozen{db: db, key: bytes.Clone(o.Rec.Key()), text: text, pin: pin}
-		f.head, f.tail, _ = c.writers.Ends(o, -1)
+		f.head, f.tail, _ = c.writers.Ends(db, o, -1)
 		c.enqueue(f)
 	}
 	return ok

@@ -82,10 +82,17 @@ func (g Global) Swap(a, b int) {
 	g.changedAll(a, b)
 	g.t.ks.Forecast.Flush(a) // the Forecast learns the keys again when they are used
 	g.t.ks.Forecast.Flush(b)
+	g.t.publishStats()
+	g.t.ks.swapAccounts(a, b)
+	regrouped := g.t.ks.ShareOf(a) != g.t.ks.ShareOf(b)
 	for _, part := range g.t.ks.partitions {
 		inA, inB := part.tableOf(a), part.tableOf(b)
 		g.t.ks.place(part, a, inB)
 		g.t.ks.place(part, b, inA)
+		if regrouped {
+			g.t.ks.restartAdaptive(part, inA)
+			g.t.ks.restartAdaptive(part, inB)
+		}
 	}
 	g.t.result.Changes++
 }

@@ -103,7 +103,7 @@ func (c *Snapshot) handOff(db int, o value.Object) {
 		size = c.compressed.push(*buf, db, 0)
 	default:
 		selection := c.writers.Select((*buf)[:0], db)
-		*buf = c.writers.Record(selection, o)
+		*buf = c.writers.Record(selection, db, o)
 		size = c.encoded.push(*buf, db, len(selection))
 	}
 	c.ks.handedOff.Add(int64(size))
@@ -133,13 +133,15 @@ func (c *Snapshot) saveCompressed(block []byte, put func([]byte)) {
 	defer heap.Trim()
 	own := recordBuffers.Get().(*[]byte)
 	defer recordBuffers.Put(own)
+	var db uint64
 	save := func(o value.Object) {
 		if !c.aborted.Load() {
-			*own = c.walker.Record(*own, o)
+			*own = c.walker.Record(*own, int(db), o)
 		}
 	}
 	c.Pacer.Run(func() bool {
-		db, size := binary.Uvarint(block)
+		var size int
+		db, size = binary.Uvarint(block)
 		sameDB := block[:size]
 		*own = c.walker.Select((*own)[:0], int(db))
 		for bytes.HasPrefix(block, sameDB) && len(*own) < walkBytes {

@@ -73,6 +73,7 @@ func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
 // subtable returns the table of a slot whose partition is locked.
 func (hs HashSlots) subtable(slot int) (*partition, *dict.Dict) {
 	part := hs.t.ks.partitionOf(uint64(slot))
+	part.use(part.selected(hs.t).account)
 	return part, part.selected(hs.t).d.For(uint64(slot))
 }
 

@@ -17,6 +17,8 @@
 //	snapshot.go     snapshots without fork; also walk.go, handoff.go, frozen.go and copies.go
 //	expire.go       expiry; also agenda.go
 //	usage.go        counting the memory in use
+//	account.go      counting it for each database
+//	share.go        databases with their own limit and policy
 //	evict.go        eviction
 //	populated.go    the tables in which eviction looks
 //	keycounts.go    counting the keys of all databases
@@ -53,7 +55,6 @@ import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/memory"
 	"sigrun/internal/storage/eviction"
-	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/waitlist"
@@ -85,14 +86,17 @@ type Keyspace struct {
 
 	// Time is the source of the time for all transactions.
 	Time *Time
+	// Rest is the Share of all databases that have none of their own.
+	Rest *Share
 
 	space         *offheap.Space
 	partitions    []*partition
 	partitionBits uint
 	databases     int
 	dbGenerations [preallocatedDBs]atomic.Uint64 // see Generation
-	policy        eviction.Settings
-	populated     [scopes]tableSet
+	settings      eviction.Settings              // those of the Rest
+	accounts      accounts
+	shares        atomic.Pointer[shares]
 	snapshotting  atomic.Bool
 	epoch         atomic.Uint32 // the lowest bit is the epoch bit of new records; see snapshot.go
 	trash         trash
@@ -103,8 +107,6 @@ type Keyspace struct {
 	indexer       Indexer     // changes with all partitions locked
 	keepExpired   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
 
-	generations *adaptive.Generations
-
 	slotted bool
 	// These sets are nil at first. They are replaced, never changed, with all partitions locked.
 	hidden        *hashslot.SlotSet // hash slots that this server does not serve; see HashSlots
@@ -113,13 +115,13 @@ type Keyspace struct {
 
 	waiters       *waitlist.Lists
 	otherHeaps    int          // heaps made by NewHeap
-	otherUsed     atomic.Int64 // bytes in use outside the partitions' heaps
-	tableBytes    atomic.Int64 // the part of otherUsed that the tables of far databases take
+	tableBytes    atomic.Int64 // the part of Used that the tables of far databases take
 	trackingBytes atomic.Int64
 	policyUsed    atomic.Int64  // see PolicyBytes
 	handedOff     atomic.Int64  // see SnapshotBytes
 	budget        atomic.Int64  // see SetBudget
-	used          offheap.Total // bytes in use in the partitions' heaps
+	restTotal     offheap.Total // the sum of the Accounts in the Rest
+	ownTotal      offheap.Total // the sum of all others
 
 	frozenTexts      atomic.Int64 // how many strings a snapshot has pinned
 	snapshotProgress event.Signal
@@ -160,9 +162,9 @@ func New(o Options) (*Keyspace, error) {
 	}
 	ks := &Keyspace{space: space, databases: o.Databases, lastStagedID: o.Databases + preallocatedDBs}
 	ks.Time = &Time{source: o.Clock}
-	ks.generations = adaptive.NewGenerations()
 	ks.partitionBits = uint(bits.Len(uint(min(o.Partitions, MaxPartitions) - 1)))
 	ks.slotted = o.Slotted
+	ks.initAccounts()
 	partitionShift := 64 - ks.partitionBits
 	if ks.slotted {
 		slottedOpen.Add(1)
@@ -170,16 +172,16 @@ func New(o Options) (*Keyspace, error) {
 	}
 	ks.Manager.Init(1<<ks.partitionBits, partitionShift)
 	for i := range 1 << ks.partitionBits {
-		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), none: ks.newTable()}
+		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), none: ks.newTable(ks.accounts.none)}
 		part.tables = make([]*table, min(o.Databases, preallocatedDBs))
 		part.sizes = newSizes(len(part.tables))
 		part.heap.ShareSlabs()
-		part.heap.CountIn(&ks.used)
+		part.use(ks.accounts.none)
 		part.mu = ks.PartitionMutex(i)
 		part.versions = new(versions)
 		part.agenda.next.Store(notDue)
 		for db := range part.tables {
-			part.tables[db] = ks.newTable()
+			part.tables[db] = ks.newTable(ks.accounts.find(db))
 			part.enter(part.tables[db], db)
 		}
 		ks.partitions = append(ks.partitions, part)
@@ -188,13 +190,11 @@ func New(o Options) (*Keyspace, error) {
 	space.Compressed = &ks.Compression.CompressedValues
 	space.CompressedNodes = &ks.Compression.nodes
 	ks.Compression.nodes.Codec = &ks.Compression.Codec
-	ks.Compression.nodes.Policy = &ks.Compression.Expansion
-	ks.Compression.positions = make([]sweepPosition, len(ks.partitions))
+	ks.Compression.nodes.Policy = nodePolicy{ks}
 	if o.Tier != nil {
 		ks.Tier = &Tier{store: o.Tier, values: value.ColdValues{Store: o.Tier}}
 		space.Cold = &ks.Tier.values
 	}
-	ks.policy.SetDefaults()
 	ks.SetBudget(maxBudget)
 	ks.trash.init(ks)
 	return ks, nil
@@ -228,7 +228,7 @@ func (ks *Keyspace) KeepExpired(on bool) { ks.keepExpired.Store(on) }
 
 // Used is the number of bytes that data takes, overhead of tables and blocks
 // included. It lacks the changes that Txns have not published yet: see usage.go.
-func (ks *Keyspace) Used() int64 { return ks.used.Load() + ks.otherUsed.Load() }
+func (ks *Keyspace) Used() int64 { return ks.restTotal.InMemory() + ks.ownTotal.InMemory() }
 
 // NewHeap returns an extra heap for auxiliary structures. Call it before the keyspace
 // is in use.
@@ -237,11 +237,7 @@ func (ks *Keyspace) NewHeap() *offheap.Heap {
 	return offheap.NewHeap(ks.space, uint16(MaxPartitions+ks.otherHeaps))
 }
 
-// AddUsed adds n bytes that lie outside the partitions' heaps, such as in a heap from NewHeap, to Used. n may be
-// negative.
-func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
-
-// AddTrackingBytes is like AddUsed, but for the table of CLIENT TRACKING, which is no data and no part of Used.
+// AddTrackingBytes counts n more bytes for the table of CLIENT TRACKING, which is no data and no part of Used.
 func (ks *Keyspace) AddTrackingBytes(n int64) { ks.trackingBytes.Add(n) }
 
 // TrackingBytes returns the sum of the calls of AddTrackingBytes.

@@ -7,14 +7,14 @@ import "sigrun/internal/storage/value"
 // list, so it may have stale keys until the Maintainer removes them.
 
 // List adds the key to its table's maintenance list. Call it when a change may have made value.Listing.Has true.
-func (m *Mutable) List() { m.l.list(m.t.ks, m.k.B) }
+func (m *Mutable) List() { m.l.list(m.k.B) }
 
-func (l *location) list(ks *Keyspace, key []byte) {
+func (l *location) list(key []byte) {
 	if len(l.tb.listed.Keys()) == 0 && l.tb.visible {
 		l.part.listing.set(l.tb.db, l.tb)
 	}
 	if grown := l.tb.listed.Add(key); grown > 0 {
-		ks.otherUsed.Add(int64(grown))
+		l.tb.charge(int64(grown))
 	}
 }
 
@@ -71,7 +71,7 @@ func (m *Maintainer) stepIn(t *Txn, part *partition) (found bool) {
 			continue
 		}
 		if o, ok := part.listedValue(tb, tb.listed.Keys()[m.next]); !ok {
-			t.ks.otherUsed.Add(-int64(tb.listed.Remove(m.next)))
+			tb.charge(-int64(tb.listed.Remove(m.next)))
 		} else if o.Class().Listing.Maintain(o, t.now, maintainSteps) {
 			m.next++
 		}

@@ -58,11 +58,12 @@ func (s *Sweep) visitNewest(t *Txn, visit func(table int, o value.Object) bool) 
 }
 
 func (s *Sweep) findNewest(t *Txn) (o value.Object, ok bool) {
-	if t.newest.unfinished.Heap != nil {
-		return t.newest.unfinished, true
-	}
 	defer t.Select(t.db)
 	t.db = t.newest.db
+	if t.newest.unfinished.Heap != nil {
+		t.Heap(t.newest.key)
+		return t.newest.unfinished, true
+	}
 	_, s.at.tb = t.locate(t.newest.key)
 	return s.seek(t.newest.key)
 }

@@ -63,7 +63,7 @@ func (c Cold) EvictLost() {
 
 // evictLost evicts the key at l if the policy allows that, and reports whether it has.
 func (l *location) evictLost(t *Txn, k Key) (evicted bool) {
-	policy := t.ks.Policy()
+	policy := t.policy()
 	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
 	// this server, not another, decides on evictions
 	decides := !t.ks.keepExpired.Load() && !t.in(Replay) && !t.Hidden(k.B)

@@ -100,7 +100,7 @@ func (m *Mutable) Changed(n int) {
 }
 
 // Retag notes that the tags of the value have changed.
-func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
+func (m *Mutable) Retag() { m.l.tb.tag(m.Object) }
 
 // Amended is like Changed, but wakes no blocked client. Use it for a change that cannot unblock one, such as an
 // acknowledgement in a stream.

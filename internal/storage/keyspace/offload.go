@@ -94,7 +94,7 @@ func (x *Transfer) Commit(t *Txn) {
 	for i, it := range x.items {
 		x.prefetch(t, i, &hints)
 		l := location{part: it.part}
-		found := !t.enterPartition(it.part.index).Exists() && l.findAgain(t.ks, it.table, it.key)
+		found := !t.enterPartition(it.part.index).Exists() && l.findAgain(t, it.table, it.key)
 		switch {
 		case x.read != nil:
 			if found {
@@ -127,9 +127,13 @@ func (x *Transfer) prefetch(t *Txn, i int, hints *[lookAhead]Hint) {
 
 // findAgain looks k up in a table of l.part, given by its ID for Keyspace.tableAt, and reports whether k exists and
 // is not frozen. The value, and even the table, may have been replaced while the partition was unlocked.
-func (l *location) findAgain(ks *Keyspace, table int, k Key) bool {
-	l.tb = ks.tableAt(l.part, table)
-	return l.tb != nil && l.seek(k) && l.part.frozenAt(l.object()) == nil
+func (l *location) findAgain(t *Txn, table int, k Key) bool {
+	l.tb = t.ks.tableAt(l.part, table)
+	if l.tb == nil {
+		return false
+	}
+	t.use(l.part, l.tb.account)
+	return l.seek(k) && l.part.frozenAt(l.object()) == nil
 }
 
 // offload replaces the value at l by the stub for a handle.
@@ -168,18 +172,24 @@ func (x *Transfer) Reset() {
 	}
 }
 
-// Hand is the CLOCK hand that cycles through the keys of all partitions, and finds idle values to move to the disk
+// Hand is the CLOCK hand that cycles through the keys of a Share, and finds idle values to move to the disk
 // tier: see recency. Only one goroutine may use it, except for Movable and Keys.
 //
 // The hand moves through all partitions at the same pace. So each heap keeps getting free blocks for its new values,
 // and no partition's values grow older than another's.
 type Hand struct {
 	ks         *Keyspace
+	share      *Share
 	partitions []handPartition
 	sweep      Sweep
 	laps       float64
 	found      float64 // value of laps when the hand last picked a value to offload, or none was wanted
 	keys       atomic.Int64
+
+	// The bytes that cannot be offloaded are measured as those at the start of a lap, less those found movable. Summing
+	// the records that stay in memory would miss memory that belongs to no record, and writers would then wait forever.
+	// So that sum is only a lower bound, for laps in which new values make the difference too small.
+	notMovable, staying atomic.Int64 // the sums of handPartition.last
 }
 
 // handPartition is where the hand is in one partition.
@@ -189,19 +199,16 @@ type handPartition struct {
 	stall event.Event
 	keys  int // the partition's part of Hand.keys
 
-	// These fields measure fixed, the bytes that cannot be offloaded, as bytesAtStart minus movableThisLap. Summing the
-	// records that stay in memory would miss memory that belongs to no record, and writers would then wait forever. So
-	// stayingThisLap is only a lower bound, for laps in which new values make the difference too small.
-	begun          bool
-	bytesAtStart   int64
-	movableThisLap int64
-	stayingThisLap int64
-	fixed          atomic.Int64
+	begun      bool
+	this, last lapSums // of the running lap, and of the one before
 }
 
-// NewHand returns the Hand of a keyspace with a tier.
-func NewHand(ks *Keyspace) *Hand {
-	return &Hand{ks: ks, partitions: make([]handPartition, len(ks.partitions))}
+// lapSums is a partition's part of the sums in its Hand.
+type lapSums struct{ notMovable, staying int64 }
+
+// NewHand returns the Hand of a Share in a keyspace with a tier.
+func NewHand(s *Share) *Hand {
+	return &Hand{ks: s.ks, share: s, partitions: make([]handPartition, len(s.ks.partitions))}
 }
 
 // Laps is how often the hand has gone round.
@@ -213,11 +220,7 @@ func (h *Hand) Keys() int64 { return h.keys.Load() }
 // Movable estimates how many bytes of memory offloading all eligible values would free. The estimate is too high until
 // the hand has completed a lap. Any goroutine may call it.
 func (h *Hand) Movable() (bytes int64) {
-	for i, part := range h.ks.partitions {
-		used := part.heap.Used()
-		bytes += used - min(h.partitions[i].fixed.Load(), used)
-	}
-	return bytes
+	return max(h.share.Total().Load(offheap.Blocks)-max(h.notMovable.Load(), h.staying.Load()), 0)
 }
 
 // Gather visits the next records of one partition, for about ten microseconds, and adds idle values to x until it holds
@@ -233,7 +236,7 @@ func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
 		if !h.ks.mayOffload(h.ks.tableAt(part, table), table, o) {
 			return false, true
 		}
-		if k := KeyOf(o.Rec.Key()); want > 0 && (desperate || !part.recency.spares(k.Hash)) {
+		if k := KeyOf(o.Rec.Key()); want > 0 && (desperate || !part.recency(h.share).spares(k.Hash)) {
 			if !x.addPlain(part, table, k, o) {
 				return false, true
 			}
@@ -275,11 +278,11 @@ func (h *Hand) step(t *Txn, visit func(part *partition, table int, o value.Objec
 	}
 	defer t.Unlock()
 	if !at.begun {
-		at.begun, at.bytesAtStart = true, part.heap.Used()
-		at.movableThisLap, at.stayingThisLap = 0, 0
+		// Nobody counts the bytes of a Share by partition. But all partitions begin a lap at about the same time.
+		at.begun, at.this = true, lapSums{notMovable: h.share.Total().Load(offheap.Blocks) / int64(len(h.partitions))}
 	}
 	records := 0
-	ended := h.sweep.advance(t, part, &at.sweepPosition, func(table int, o value.Object) bool {
+	ended := h.sweep.advance(t, part, h.share, &at.sweepPosition, func(table int, o value.Object) bool {
 		records++
 		movable, more := visit(part, table, o)
 		at.count(o, movable)
@@ -287,10 +290,11 @@ func (h *Hand) step(t *Txn, visit func(part *partition, table int, o value.Objec
 	})
 	at.laps += h.lapShare(part, records)
 	if ended {
-		part.recency.lap++
+		h.share.Tier.laps[part.index]++
 		at.begun = false
-		fixed := max(at.bytesAtStart-at.movableThisLap, at.stayingThisLap)
-		at.fixed.Store(min(fixed, part.heap.Used()))
+		h.notMovable.Add(at.this.notMovable - at.last.notMovable)
+		h.staying.Add(at.this.staying - at.last.staying)
+		at.last = at.this
 	}
 	return event.Event{}
 }
@@ -299,12 +303,12 @@ func (h *Hand) step(t *Txn, visit func(part *partition, table int, o value.Objec
 func (at *handPartition) count(o value.Object, movable bool) {
 	record := offheap.RoundUp(o.Rec.Size())
 	if !movable {
-		at.stayingThisLap += int64(record)
+		at.this.staying += int64(record)
 		return
 	}
 	stub := offheap.RoundUp(o.ColdShape().Size(len(o.Rec.Key())))
-	at.stayingThisLap += int64(stub)
-	at.movableThisLap += int64(record + o.Class().Outside(o) - stub)
+	at.this.staying += int64(stub)
+	at.this.notMovable -= int64(record + o.Class().Outside(o) - stub)
 }
 
 // next locks the partition that is furthest behind, among those that no slow command holds. It returns nil if there is
@@ -333,7 +337,7 @@ func (h *Hand) next(t *Txn) (*partition, *handPartition) {
 // lapShare returns the fraction of a lap over part that the given number of records represents. It updates Keys.
 func (h *Hand) lapShare(part *partition, records int) float64 {
 	keys := 0
-	for _, tb := range h.ks.tablesFrom(part, 0) {
+	for _, tb := range h.share.tablesFrom(part, 0) {
 		keys += tb.d.Len()
 	}
 	at := &h.partitions[part.index]

@@ -17,7 +17,7 @@ const bypassSize = 256 << 10
 // Add queues the value of k for offloading if memory is nearly full. Call it after storing k, while the partition is
 // still locked.
 func (b *Bypass) Add(t *Txn, k Key) {
-	if t.Tiered() && t.cold.tier.bypass.Load() {
+	if t.Tiered() && t.Share().Tier.bypass.Load() {
 		b.x.addKey(t, k)
 	}
 }
@@ -51,7 +51,7 @@ func (g Global) OffloadAll() error {
 	for _, part := range g.t.ks.partitions {
 		var position sweepPosition
 		for ended := false; !ended; {
-			ended = sweep.advance(g.t, part, &position, func(table int, o value.Object) bool {
+			ended = sweep.advance(g.t, part, nil, &position, func(table int, o value.Object) bool {
 				x.addIfMovable(g.t.ks, part, table, o)
 				return x.Bytes < transferSize
 			})

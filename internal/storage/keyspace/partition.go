@@ -35,20 +35,22 @@ type partition struct {
 	listing  dbMap[table] // the visible tables that have a maintenance list; see listed.go
 	census   census
 	sizes    sizes
-	recency  recency
+	marks    []uint8   // see recency
 	versions *versions // change counters; allocated separately, because they are written often
 }
 
 // table is one database's part in a partition.
 type table struct {
 	d            slottable.Table
-	noted        [scopes]bool // the table is known to be in Keyspace.populated
+	account      *Account
+	noted        [scopes]bool // the table is known to be in Share.populated
 	visible      bool         // the table belongs to database db; see partition.enter
 	db           int
 	due          clock.UnixMilli // nothing in a visible table expires earlier; see agenda
 	dueIndex     int             // position in agenda.tables
 	changedIndex int             // position in census.changed, or -1
 	snapshot     *Snapshot       // the running snapshot, if it includes this table
+	snapshotAges bool            // its policy was adaptive then; see showAge
 	snapshotDB   int             // the table's database at the start of the snapshot
 
 	adaptive *adaptiveTable // nil unless an adaptive policy needs it
@@ -83,8 +85,8 @@ func KeyOf(b []byte) Key {
 	return Key{B: b, Hash: h}
 }
 
-func (ks *Keyspace) newTable() *table {
-	tb := &table{d: slottable.Undivided(uint8(ks.partitionBits)), due: notDue, changedIndex: -1}
+func (ks *Keyspace) newTable(a *Account) *table {
+	tb := &table{d: slottable.Undivided(uint8(ks.partitionBits)), account: a, due: notDue, changedIndex: -1}
 	if ks.slotted {
 		tb.d = slottable.Divided(uint8(hashslot.SlotBits - ks.partitionBits))
 	}
@@ -104,6 +106,7 @@ func (part *partition) object(r offheap.Ref) value.Object {
 // lookup finds k in tb, a table of this partition, even if k has expired.
 func (part *partition) lookup(tb *table, k Key) (o value.Object, ok bool) {
 	var pos dict.Pos
+	part.use(tb.account)
 	if !tb.d.For(k.Hash).Find(part.heap, k.Hash, k.B, &pos) {
 		return o, false
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // There are many tables, and most of them are empty. Eviction must not lock
-// thousands of tables to find a key, or to find that there is none. So for each kind of key that it looks for, the
-// keyspace keeps the set of tables that have such keys.
+// thousands of tables to find a key, or to find that there is none. So for each kind of key that it looks for, a
+// Share keeps the set of its tables that have such keys.
 //
 // A table enters a set when it gets its first key of the set's kind. It does not leave with its last one, or a job
 // queue that keeps running empty would update the shared set with every job. Instead, the Evictor
@@ -91,14 +91,13 @@ func (db *populatedDB) isVacant() bool {
 	return true
 }
 
-// sorted returns the numbers of the databases that have a table in the set, in ascending order.
-func (s *tableSet) sorted() (numbers []int) {
+// appendTo appends the numbers of the databases that have a table in the set.
+func (s *tableSet) appendTo(numbers []int) []int {
 	for _, db := range s.dbs() {
 		if !db.isVacant() {
 			numbers = append(numbers, db.number)
 		}
 	}
-	slices.Sort(numbers)
 	return numbers
 }
 
@@ -144,42 +143,42 @@ func (s *tableSet) dropVacant() {
 	s.list.Store(&list)
 }
 
-// notePopulated adds tb, the table of part for a database, to the sets in ks.populated in which it belongs. Call
+// notePopulated adds tb, the table of part for a database, to the sets of its Share in which it belongs. Call
 // it after tb has gained a key or an expiry.
 func (ks *Keyspace) notePopulated(part *partition, tb *table, number int) {
 	for s := range scopes {
 		if !tb.noted[s] && tb.has(s) && tb.column == nil {
 			tb.noted[s] = true
-			ks.populated[s].add(number, part.index)
+			ks.ShareOf(number).populated[s].add(number, part.index)
 		}
 	}
 }
 
-// noteMoved updates ks.populated for a table that has just been moved into a database.
+// noteMoved updates Share.populated for a table that has just been moved into a database.
 func (ks *Keyspace) noteMoved(part *partition, number int) {
 	tb := part.tableOf(number)
 	clear(tb.noted[:])
 	ks.notePopulated(part, tb, number)
 	for s := range scopes {
 		if tb == part.none { // an entry that nobody removes would take memory that nobody counts
-			ks.populated[s].remove(number, part.index)
+			ks.ShareOf(number).populated[s].remove(number, part.index)
 		}
 	}
 }
 
-// forgetIfEmpty removes the selected database's table in part from Keyspace.populated[s], if it has no keys of that
+// forgetIfEmpty removes the selected database's table in part from Share.populated[s], if it has no keys of that
 // scope. t has locked part.
 func (t *Txn) forgetIfEmpty(part *partition, s scope) {
 	if tb := part.selected(t); !tb.has(s) {
 		tb.noted[s] = false
-		t.ks.populated[s].remove(t.db, part.index)
+		t.Share().populated[s].remove(t.db, part.index)
 	}
 }
 
 // checkPopulated verifies that a table is in the sets in which it belongs. All partitions are locked.
 func (ks *Keyspace) checkPopulated(part *partition, number int) error {
 	for s := range scopes {
-		tb, db := part.tableOf(number), ks.populated[s].byNumber[number]
+		tb, db := part.tableOf(number), ks.ShareOf(number).populated[s].byNumber[number]
 		inSet := db != nil && db.partitions[part.index/64].Load()>>(part.index%64)&1 != 0
 		if !inSet && (tb.has(s) || tb.noted[s]) {
 			return errors.New("it is missing from a set of populated tables")

@@ -68,8 +68,8 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 		return Hint{}
 	}
 	part := f.ks.partitionOf(hash)
-	if part.recency.marks != nil {
-		offheap.Prefetch(unsafe.Pointer(part.recency.mark(hash)))
+	if part.marks != nil {
+		offheap.Prefetch(unsafe.Pointer(recency{marks: part.marks}.mark(hash)))
 	}
 	b, tag := part.tables[db].d.For(hash).Prefetch(part.heap, hash)
 	return Hint{at: b, tag: tag}

@@ -165,15 +165,15 @@ func (l *location) announceNew(t *Txn, key []byte) {
 // lock of its own, and goes with its table through flushes, swaps and full syncs.
 
 // tag updates tb's tag index for o, a value in tb.
-func (tb *table) tag(ks *Keyspace, o value.Object) {
+func (tb *table) tag(o value.Object) {
 	if tb.tags == nil {
 		tb.tags = tagindex.New()
 	}
-	tb.setTags(ks, o.Rec.Key(), o.Class().Tags(o))
+	tb.setTags(o.Rec.Key(), o.Class().Tags(o))
 }
 
-func (tb *table) setTags(ks *Keyspace, key []byte, tags []uint64) {
+func (tb *table) setTags(key []byte, tags []uint64) {
 	before := tb.tags.Size()
 	tb.tags.Set(key, tags)
-	ks.otherUsed.Add(int64(tb.tags.Size() - before))
+	tb.charge(int64(tb.tags.Size() - before))
 }

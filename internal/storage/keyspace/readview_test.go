@@ -66,7 +66,7 @@ func TestReadViewReadsATableThatIsHalfFreed(t *testing.T) {
 
 	for _, part := range f.ks.partitions {
 		tb := part.tables[0]
-		part.tables[0] = f.ks.newTable()
+		part.tables[0] = f.ks.newTable(f.ks.accounts.none)
 		pos := f.ks.drain(part, tb, 0, 1)
 		defer func() { f.ks.drain(part, tb, pos, keys) }()
 	}

@@ -14,13 +14,13 @@ type Repacker struct {
 	x         Transfer
 }
 
-// Step goes on through all keys until it has read about batchSize bytes. It returns how many bytes that has saved, and
-// whether it has completed a lap. The caller holds its worker lock, which Step releases while it reads, and has no
+// Step goes on through the keys of s until it has read about batchSize bytes. It returns how many bytes that has saved,
+// and whether it has completed a lap. The caller holds its worker lock, which Step releases while it reads, and has no
 // partition locked.
-func (r *Repacker) Step(t *Txn, batchSize int64) (saved int64, lapEnded bool) {
+func (r *Repacker) Step(t *Txn, s *Share, batchSize int64) (saved int64, lapEnded bool) {
 	defer r.x.Reset()
 	for r.x.Bytes < batchSize && r.partition < len(t.ks.partitions) {
-		if r.gather(t, batchSize) {
+		if r.gather(t, s, batchSize) {
 			r.partition, r.position = r.partition+1, sweepPosition{}
 		}
 	}
@@ -35,13 +35,13 @@ func (r *Repacker) Step(t *Txn, batchSize int64) (saved int64, lapEnded bool) {
 
 // gather visits the next records of a partition, and reports whether it is done with that. It skips a partition that a
 // slow command holds.
-func (r *Repacker) gather(t *Txn, batchSize int64) (ended bool) {
+func (r *Repacker) gather(t *Txn, s *Share, batchSize int64) (ended bool) {
 	if t.enterPartition(r.partition).Exists() {
 		return true
 	}
 	defer t.Unlock()
 	part := t.ks.partitions[r.partition]
-	return r.sweep.advance(t, part, &r.position, func(table int, o value.Object) bool {
+	return r.sweep.advance(t, part, s, &r.position, func(table int, o value.Object) bool {
 		if o.Cold() && int(o.Handle().Length) == o.ColdLength() {
 			r.x.addCold(t.ks, part, table, o)
 		}
@@ -55,7 +55,7 @@ func (r *Repacker) commit(t *Txn) (saved int64) {
 	for i, it := range r.x.items {
 		flat, err := r.x.read.Value(i)
 		*l = location{part: it.part}
-		if err != nil || t.enterPartition(it.part.index).Exists() || !l.findAgain(t.ks, it.table, it.key) {
+		if err != nil || t.enterPartition(it.part.index).Exists() || !l.findAgain(t, it.table, it.key) {
 			continue
 		}
 		o := l.object()

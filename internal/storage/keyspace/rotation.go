@@ -13,7 +13,7 @@ import (
 // in which all are hot.
 //
 // So tables get policy steps, rather than evictions, in proportion to their size. Each step examines one key, so all
-// keys are examined equally often, as if by one CLOCK hand over the whole keyspace. A table whose keys have all been
+// keys are examined equally often, as if by one CLOCK hand over the whole Share. A table whose keys have all been
 // hit loses none in its turn. Each Evictor makes its own rounds over the populated tables, so loops share nothing but
 // the tables themselves.
 
@@ -55,7 +55,7 @@ func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 			if wholeRound && r.keys == 0 {
 				return false
 			}
-			r.nextRound(t.ks, p)
+			r.nextRound(e.share, p)
 			wholeRound = true
 			continue
 		}
@@ -73,11 +73,11 @@ func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 	}
 }
 
-func (r *rotation) nextRound(ks *Keyspace, p eviction.Policy) {
+func (r *rotation) nextRound(s *Share, p eviction.Policy) {
 	if float64(r.recent) > maxRecentShare*float64(r.keys) {
-		ks.generations.End(r.generation)
+		s.generations.End(r.generation)
 	}
-	*r = rotation{dbs: ks.populated[scopeOf(p)].dbs(), lastKeys: r.keys, generation: ks.generations.Current()}
+	*r = rotation{dbs: s.populated[scopeOf(p)].dbs(), lastKeys: r.keys, generation: s.generations.Current()}
 }
 
 // seek skips the tables that are not populated, and reports whether the round has another one.
@@ -102,6 +102,7 @@ func (e *Evictor) turn(t *Txn, part *partition, p eviction.Policy, steps *int) (
 		t.forgetIfEmpty(part, scopeOf(p))
 		return false
 	}
+	t.use(part, tb.account)
 	a := t.ks.adaptiveOf(part, tb)
 	if !e.rotation.begun {
 		e.rotation.begin(a)

@@ -31,13 +31,13 @@ func appendText(dst, b []byte) []byte {
 
 func (*rawSaver) Select(dst []byte, db int) []byte { return append(dst, 'S', byte(db)) }
 
-func (*rawSaver) Record(dst []byte, o value.Object) []byte {
+func (*rawSaver) Record(dst []byte, _ int, o value.Object) []byte {
 	return appendText(appendText(append(dst, 'R'), o.Rec.Key()), []byte(canonical(o)))
 }
 
 func (s *rawSaver) Contiguous() bool { return !s.apart }
 
-func (*rawSaver) Ends(o value.Object, n int) (head, tail []byte, typ byte) {
+func (*rawSaver) Ends(_ int, o value.Object, n int) (head, tail []byte, typ byte) {
 	tag := byte('T')
 	if n < 0 {
 		tag = 'L'

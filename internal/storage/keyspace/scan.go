@@ -41,6 +41,7 @@ func (t *Txn) Scan(
 			return 0, stall
 		}
 		part, earlier := t.ks.partitions[i], len(refs)
+		part.use(part.selected(t).account)
 		refs, pos = part.selected(t).d.Scan(part.heap, pos, refs)
 		visited += len(refs) - earlier
 		buckets++

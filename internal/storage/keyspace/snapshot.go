@@ -43,15 +43,15 @@ import (
 type Saver interface {
 	// Select appends the marker that assigns the following records to database db.
 	Select(dst []byte, db int) []byte
-	// Record appends a record. The walker's Saver also gets copies of records, without any lock.
-	Record(dst []byte, o value.Object) []byte
+	// Record appends a record of database db. The walker's Saver also gets copies of records, without any lock.
+	Record(dst []byte, db int, o value.Object) []byte
 	// Contiguous reports whether a value's bytes must not be interrupted by other
 	// records.
 	Contiguous() bool
 	// Ends returns the bytes before and after the elements or parts of a value that is saved in
 	// slices, and the RDB type to pass to Elements. n is the number of elements; it is negative for
 	// a value.Saving or a string.
-	Ends(o value.Object, n int) (head, tail []byte, typ byte)
+	Ends(db int, o value.Object, n int) (head, tail []byte, typ byte)
 	// Elements appends some elements of the value of key. refs are their records in heap h, e describes how to encode
 	// them, and typ is the RDB type that Ends returned.
 	Elements(dst, key []byte, e *value.Elements, h *offheap.Heap, refs []offheap.Ref, typ byte) []byte
@@ -99,7 +99,6 @@ type Snapshot struct {
 	coldQueued atomic.Int64 // the bytes that the records in cold take, including their reading
 
 	pass, passes int   // the walker's current pass over the keys, and the total; see coldwalk.go
-	hasAges      bool  // see showAge
 	withoutCold  bool  // see LeaveOutCold
 	err          error // why the walker aborted the snapshot; used only by the walker
 
@@ -181,7 +180,7 @@ func (g Global) StartSnapshot(walker, writers Saver) *Snapshot {
 func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Snapshot {
 	invariant.Assert(!g.t.ks.Snapshotting(), "one snapshot at a time")
 	ks := g.t.ks
-	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes(), hasAges: ks.Policy().Adaptive()}
+	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	c.dbs = ks.InUse()
 	for _, db := range c.dbs {
@@ -194,7 +193,7 @@ func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Sn
 			}
 			column = append(column, tablePosition{partition: i, tb: tb})
 			// The table remembers its database, because SWAPDB may move it before it is saved.
-			tb.snapshot, tb.snapshotDB = c, db
+			tb.snapshot, tb.snapshotDB, tb.snapshotAges = c, db, tb.account.policy.Policy().Adaptive()
 			size[0] += tb.d.Len()
 			size[1] += tb.d.Expires()
 		}

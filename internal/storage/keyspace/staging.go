@@ -47,7 +47,7 @@ func (ks *Keyspace) addColumn(db int) *column {
 	for i, part := range ks.partitions {
 		c.tables[i] = part.none
 		if db < preallocatedDBs {
-			c.tables[i] = ks.newTable()
+			c.tables[i] = ks.newTable(ks.accounts.find(db))
 			c.tables[i].column = c
 		}
 	}

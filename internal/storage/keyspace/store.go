@@ -34,7 +34,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 			t.noteOverwrite(k, o)
 		}
 		t.useBudget(l.part)
-		l.forget(t.ks, o)
+		l.forget(o)
 		t.ks.free(l.part, o)
 	}
 	if s.Expiry == KeepTTL {
@@ -56,21 +56,21 @@ func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	if class.Tags != nil {
 		o, _ := t.LookupRaw(k)
 		l.announceNew(t, o.Rec.Key())
-		l.tb.tag(t.ks, o)
+		l.tb.tag(o)
 	}
 	if class.Listing != nil {
 		if o, _ := t.LookupRaw(k); o.Listed() {
-			l.list(t.ks, k.B)
+			l.list(k.B)
 		}
 	}
 }
 
 // forget takes o, which is about to leave the table at l, out of the table's counts and tags.
-func (l *location) forget(ks *Keyspace, o value.Object) {
+func (l *location) forget(o value.Object) {
 	l.tb.counts.add(o.Rec.Kind(), -1)
 	l.part.census.note(l.tb)
 	if l.tb.tags != nil && o.HasTags() {
-		l.tb.setTags(ks, o.Rec.Key(), nil)
+		l.tb.setTags(o.Rec.Key(), nil)
 	}
 }
 
@@ -93,7 +93,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
 	v := s.Write(h.Ptr(r), k.B)
 	rec := dict.At(h, r)
-	policy := t.ks.Policy()
+	policy := t.policy()
 	rec.SetAccess(t.access.Fresh(policy))
 	// A new record counts as saved, so that a running snapshot leaves it out.
 	epoch := uint8(t.ks.epoch.Load() & 1)
@@ -113,7 +113,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	return v
 }
 
-// noteGain tells the census, the agenda and Keyspace.populated that the table at l has a new or reshaped record.
+// noteGain tells the census, the agenda and Share.populated that the table at l has a new or reshaped record.
 func (l *location) noteGain(t *Txn, expiry clock.UnixMilli) {
 	l.part.census.note(l.tb)
 	t.ks.notePopulated(l.part, l.tb, t.db)
@@ -153,7 +153,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
 		l.noteGain(t, s.Expiry)
 	}
-	if had != rec.HasExpiry() && t.ks.Policy() == eviction.VolatileAdaptive {
+	if had != rec.HasExpiry() && t.policy() == eviction.VolatileAdaptive {
 		l.expiryToggled(t)
 	}
 	if is := s.Kind == dict.KindTimed; is != timed {
@@ -170,6 +170,7 @@ func (t *Txn) Reserve(n int) {
 	for _, part := range t.ks.partitions {
 		t.Locks.LockPartition(part.index)
 		if tb := part.selected(t); tb != part.none { // a far database gets no table that might stay empty
+			part.use(tb.account)
 			tb.d.Reserve(part.heap, each)
 		}
 		t.Unlock()
@@ -217,10 +218,35 @@ func (t *Txn) move(src Key, db int, dst Key) error {
 	o := l.object()
 	s := o.PrepareRename()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
+	if db != t.db {
+		to := t.ks.OpenAccount(db)
+		defer to.Close()
+		l.transfer(t.ks, to)
+	}
 	moveFrozen(l.part, t.ks.partitionOf(dst.Hash), o)
 	l.unlink(t, src)
 	t.putBuffer(db, dst, s)
 	return nil
+}
+
+// transfer has another Account pay for what the value at l holds outside its record.
+func (l *location) transfer(ks *Keyspace, to *Account) {
+	o, from := l.object(), &l.tb.account.bytes
+	move := func(f offheap.Figure, n int64) {
+		from.Add(f, -n)
+		to.bytes.Add(f, n)
+	}
+	n := int64(o.Class().Outside(o))
+	move(offheap.Blocks, n)
+	if o.Cold() {
+		n = ks.Tier.store.Footprint(o.Handle())
+		move(offheap.Cold, n)
+		move(offheap.ColdValues, 1)
+	}
+	to.bytes.NotePiece(min(from.Piece.Load(), n))
+	if f := l.part.frozenAt(o); f != nil {
+		f.account = to
+	}
 }
 
 // putBuffer makes dst, in database db, a record of shape s whose value is t.buf.
@@ -242,13 +268,21 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	}
 	o := l.readable(t)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
+	defer t.Select(t.db)
+	t.Select(db)
 	o.Class().Copy(t.Heap(dst), t.buf, o)
 	t.putBuffer(db, dst, o.PrepareRename())
 }
 
-// Heap is where the blocks of k's value come from. t has locked the partition of k.
+// Heap is where the blocks of k's value come from, until t turns to another database. t has locked the partition of k.
 func (t *Txn) Heap(k Key) *offheap.Heap {
 	part := t.ks.partitionOf(k.Hash)
+	l := location{part: part, tb: part.selected(t)}
+	if l.tb == part.none { // the blocks need an Account
+		l.tb = t.addTable(part)
+		l.noteEmptied(t)
+	}
+	t.use(part, l.tb.account)
 	t.useBudget(part)
 	return part.heap
 }
@@ -274,7 +308,7 @@ func (l *location) remove(t *Txn, k Key) {
 // unlink deletes the record at l, but does not free the value's blocks outside the record.
 func (l *location) unlink(t *Txn, k Key) {
 	l.part.noteChange(t, k, true)
-	l.forget(t.ks, l.object())
+	l.forget(l.object())
 	r := l.pos.Ref()
 	t.noteResized(l.part)
 	l.tb.d.Delete(l.d, l.part.heap, &l.pos)

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"sigrun/internal/sys/offheap"
 )
 
 // There may be billions of databases, most of them never used. The first few have a table in each partition from the
@@ -18,13 +20,21 @@ import (
 // preallocatedDBs is the number of the first far database.
 const preallocatedDBs = 64
 
-// tableOverhead is about how many bytes a table takes in partition.far, Keyspace.populated, KeyCounts and a Snapshot.
+// tableOverhead is about how many bytes a table takes in partition.far, Share.populated, KeyCounts and a Snapshot.
 const tableOverhead = 384
 
 // DB is the database that t works on, or -1 in a Staging.
 func (t *Txn) DB() int {
 	if t.db == stagedDB {
 		return -1
+	}
+	return t.db
+}
+
+// number is like DB, but in a Staging it is the database that the keys are meant for.
+func (t *Txn) number() int {
+	if t.db == stagedDB {
+		return t.staged.db
 	}
 	return t.db
 }
@@ -41,7 +51,11 @@ func (ks *Keyspace) InUse() []int {
 	for i := range dbs {
 		dbs[i] = i
 	}
-	far := ks.populated[allKeys].sorted()
+	far := ks.Rest.populated[allKeys].appendTo(nil)
+	for _, s := range ks.ownShares() {
+		far = s.populated[allKeys].appendTo(far)
+	}
+	slices.Sort(far)
 	first, _ := slices.BinarySearch(far, preallocatedDBs)
 	return append(dbs, far[first:]...)
 }
@@ -62,10 +76,16 @@ func (part *partition) selected(t *Txn) *table {
 	return part.tableOf(t.db)
 }
 
-// addTable gives t's database a table in a partition in which it has none.
+// addTable gives t's database a table in a partition, unless it has one, and returns that.
 func (t *Txn) addTable(part *partition) *table {
-	tb := t.ks.newTable()
+	if tb := part.selected(t); tb != part.none {
+		return tb
+	}
+	a := t.ks.OpenAccount(t.number())
+	tb := t.ks.newTable(a)
 	t.ks.count(tb, true)
+	a.Close()
+	t.use(part, a)
 	if t.db == stagedDB {
 		tb.column, t.staged.tables[part.index] = t.staged, tb
 	} else {
@@ -85,9 +105,12 @@ func (ks *Keyspace) count(tb *table, counted bool) {
 	if !counted {
 		bytes = -bytes
 	}
-	ks.otherUsed.Add(bytes)
+	tb.charge(bytes)
 	ks.tableBytes.Add(bytes)
 }
+
+// charge counts n more bytes that belong to tb, but lie outside its partition's heap.
+func (tb *table) charge(n int64) { tb.account.bytes.Add(offheap.Other, n) }
 
 // place makes tb, which may be none, the table of a database in part. The caller takes care of the old one. Only a
 // far database may change while not all partitions are locked.
@@ -102,7 +125,7 @@ func (ks *Keyspace) place(part *partition, db int, tb *table) {
 	part.leave(tb)
 	switch {
 	case !isFar && tb == part.none:
-		tb = ks.newTable()
+		tb = ks.newTable(ks.accounts.find(db))
 	case isFar && tb != part.none && tb.d.Len() == 0:
 		ks.drain(part, tb, 0, math.MaxInt)
 		tb = part.none
@@ -212,8 +235,14 @@ func (ks *Keyspace) tablesFrom(part *partition, id int) iter.Seq2[int, *table] {
 	}
 }
 
-// nextTable returns the first result of tablesFrom, or a nil table.
-func (ks *Keyspace) nextTable(part *partition, id int) (int, *table) {
+// nextTable returns the first result of tablesFrom, or a nil table. Unless s is nil, it has to be a table of s.
+func (ks *Keyspace) nextTable(part *partition, s *Share, id int) (int, *table) {
+	if s != nil {
+		for id, tb := range s.tablesFrom(part, id) {
+			return id, tb
+		}
+		return id, nil
+	}
 	for id, tb := range ks.tablesFrom(part, id) {
 		return id, tb
 	}
@@ -225,7 +254,7 @@ func (ks *Keyspace) tableAt(part *partition, id int) *table {
 	if id < len(part.tables) {
 		return part.tables[id]
 	}
-	if next, tb := ks.nextTable(part, id); next == id {
+	if next, tb := ks.nextTable(part, nil, id); next == id {
 		return tb
 	}
 	return nil

@@ -41,13 +41,19 @@ type Tier struct {
 
 	offloaded, recalled, syncReads atomic.Int64 // see TierStats
 
-	settings     atomic.Pointer[TierSettings]
+	settings atomic.Pointer[TierSettings]
+	fixed    atomic.Int64 // see SetFixed
+	lost     lostKeys
+	marks    []uint8 // backing array of the marks for all partitions
+}
+
+// TierShare is what the offloader has decided for one Share. It is safe for concurrent use.
+type TierShare struct {
 	recallBudget atomic.Int64  // see SetRecallBudget
 	period       atomic.Uint32 // see NextPeriod
-	fixed        atomic.Int64  // see Fixed
 	bypass       atomic.Bool   // see SetBypass
-	lost         lostKeys
-	marks        []uint8 // backing array of recency.marks for all partitions
+	Fixed        atomic.Int64  // how many of the bytes that count towards the limit cannot go cold
+	laps         []uint8       // of the Share's Hand in each partition, whose lock guards that element
 }
 
 // TierSettings say which values may go cold. The sizes are in bytes.
@@ -129,16 +135,13 @@ func (tr *Tier) ResetCounts() {
 }
 
 // SetRecallBudget sets how many bytes of cold values reads may bring back into memory until the next call.
-func (tr *Tier) SetRecallBudget(bytes int64) { tr.recallBudget.Store(bytes) }
+func (tr *TierShare) SetRecallBudget(bytes int64) { tr.recallBudget.Store(bytes) }
 
-// Fixed returns how many of the bytes that count towards maxmemory cannot be offloaded, as set by SetFixed.
-func (tr *Tier) Fixed() int64 { return tr.fixed.Load() }
-
-// SetFixed says how many of the bytes that count towards maxmemory cannot go cold.
+// SetFixed takes the sum of TierShare.Fixed.
 func (tr *Tier) SetFixed(bytes int64) { tr.fixed.Store(bytes) }
 
 // SetBypass sets whether memory is so full that loaders should send values straight to the tier: see Bypass.
-func (tr *Tier) SetBypass(crowded bool) { tr.bypass.Store(crowded) }
+func (tr *TierShare) SetBypass(crowded bool) { tr.bypass.Store(crowded) }
 
 // A cold value returns to memory when it is read twice in short succession: in the same period or in consecutive ones.
 // A single read is not enough, because it may come from a backup tool that reads all keys.
@@ -149,10 +152,10 @@ const periods = 1<<value.LastReadBits - 1
 
 // NextPeriod advances the coarse clock that decides whether two reads of a cold value are close enough to bring it back
 // into memory.
-func (tr *Tier) NextPeriod() { tr.period.Add(1) }
+func (tr *TierShare) NextPeriod() { tr.period.Add(1) }
 
 // noteRead notes a read of the cold value o, and reports whether o should return to memory.
-func (tr *Tier) noteRead(o value.Object) (recall bool) {
+func (tr *TierShare) noteRead(o value.Object) (recall bool) {
 	now, last := int(tr.period.Load()%periods)+1, o.LastRead()
 	o.SetLastRead(now)
 	if last == 0 || (now-last+periods)%periods > 1 || tr.recallBudget.Load() < int64(o.ColdLength()) {
@@ -170,12 +173,14 @@ func (tr *Tier) noteRead(o value.Object) (recall bool) {
 // memory within a second. Under an LRM policy they do not see reads at all. A record has no further bits to spare, so
 // each partition has an array of marks, which keys share by their hashes.
 
-// recency is the CLOCK state of one partition. Keys share its marks by hash. A mark is the first lap in which the hand
-// may offload a key's value.
+// recency is the CLOCK state of one Share in one partition. All keys of the partition share its marks by hash. A mark
+// is the first lap in which the hand may offload a key's value.
 type recency struct {
 	marks []uint8 // nil without a tier; the length is a power of two
 	lap   uint8
 }
+
+func (part *partition) recency(s *Share) recency { return recency{part.marks, s.Tier.laps[part.index]} }
 
 // The number of laps of the CLOCK hand, including the current one, for which a value stays in memory after an access.
 const (
@@ -187,20 +192,20 @@ const (
 // value that is usually offloaded.
 const bytesPerMark = 256
 
-func (r *recency) mark(hash uint64) *uint8 {
+func (r recency) mark(hash uint64) *uint8 {
 	return &r.marks[hash>>dict.SpareBits&uint64(len(r.marks)-1)]
 }
 
-func (r *recency) noteRead(hash uint64) { *r.mark(hash) = r.lap + lapsAfterRead }
+func (r recency) noteRead(hash uint64) { *r.mark(hash) = r.lap + lapsAfterRead }
 
-func (r *recency) noteWrite(hash uint64) {
+func (r recency) noteWrite(hash uint64) {
 	if !r.spares(hash) {
 		*r.mark(hash) = r.lap + lapsAfterWrite
 	}
 }
 
 // spares reports whether the key with this hash was used too recently to be offloaded.
-func (r *recency) spares(hash uint64) bool { return *r.mark(hash)-r.lap-1 < lapsAfterRead }
+func (r recency) spares(hash uint64) bool { return *r.mark(hash)-r.lap-1 < lapsAfterRead }
 
 // ConfigureTier applies the settings to a keyspace with a tier. It returns the bytes of memory that the tier needs for
 // them. All partitions are locked, or not in use yet.
@@ -214,11 +219,15 @@ func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
 		tr.marks = bigbuf.Array[uint8](nil, n*len(ks.partitions))
 		clear(tr.marks)
 		for i, part := range ks.partitions {
-			part.recency = recency{marks: tr.marks[i*n:][:n]}
+			part.marks = tr.marks[i*n:][:n]
 		}
 	}
 	return int64(len(ks.Tier.marks))
 }
+
+// ReadMemory returns how much of a limit on data the values from the tier may take until their commands have run. A
+// longer value does not go to the tier.
+func ReadMemory(limit int64) int64 { return max(limit/16, 1<<20) }
 
 // mayOffload reports whether o is eligible for the disk tier. tb is o's table, and db its database, which is
 // ignored if tb is staged.
@@ -227,7 +236,11 @@ func (ks *Keyspace) mayOffload(tb *table, db int, o value.Object) bool {
 		return false
 	}
 	s, length := ks.Tier.settings.Load(), o.FlatLength()
-	return max(s.MinLength, 1) <= length && length <= s.MaxLength && !ks.indexNeeds(tb, db, o.Rec.Key(), o)
+	longest := s.MaxLength
+	if share := tb.account.Share(); share.DB >= 0 { // a write has to bring the value back
+		longest = min(longest, int(ReadMemory(share.Limit.Bytes())))
+	}
+	return max(s.MinLength, 1) <= length && length <= longest && !ks.indexNeeds(tb, db, o.Rec.Key(), o)
 }
 
 // indexNeeds reports whether a search index needs the value o in memory while key holds it.

@@ -52,7 +52,7 @@ func newTierFixture(t testing.TB, always bool) *tierFixture {
 	f.ks.ConfigureTier(TierSettings{
 		Memory: 64 << 20, MinLength: 1, MaxLength: 1 << 20, Always: always,
 	})
-	f.hand = NewHand(f.ks)
+	f.hand = NewHand(f.ks.Rest)
 	f.Cold().Want(true)
 	return f
 }
@@ -188,13 +188,13 @@ func TestWhenAValueIsRecalled(t *testing.T) {
 		recalled bool
 	}{
 		"at once":         {func(*tierFixture) {}, true},
-		"the next period": {func(f *tierFixture) { f.ks.Tier.NextPeriod() }, true},
-		"later":           {func(f *tierFixture) { f.ks.Tier.NextPeriod(); f.ks.Tier.NextPeriod() }, false},
-		"no room":         {func(f *tierFixture) { f.ks.Tier.SetRecallBudget(3) }, false},
+		"the next period": {func(f *tierFixture) { f.ks.Rest.Tier.NextPeriod() }, true},
+		"later":           {func(f *tierFixture) { f.ks.Rest.Tier.NextPeriod(); f.ks.Rest.Tier.NextPeriod() }, false},
+		"no room":         {func(f *tierFixture) { f.ks.Rest.Tier.SetRecallBudget(3) }, false},
 		"no touch":        {func(f *tierFixture) { f.Begin(NoTouch) }, false},
 	} {
 		f := newTierFixture(t, false)
-		f.ks.Tier.SetRecallBudget(1000)
+		f.ks.Rest.Tier.SetRecallBudget(1000)
 		f.set("k", "text")
 		f.offloadAll()
 		f.locked(func() { f.get(KeyOf([]byte("k"))); f.get(KeyOf([]byte("k"))) })
@@ -265,7 +265,7 @@ type listSaver struct{ Saver }
 func (listSaver) Select(dst []byte, _ int) []byte   { return dst }
 func (listSaver) Finish(p []byte, put func([]byte)) { put(p) }
 
-func (listSaver) Record(dst []byte, o value.Object) []byte {
+func (listSaver) Record(dst []byte, _ int, o value.Object) []byte {
 	return fmt.Appendf(dst, "%s %x\n", o.Rec.Key(), o.Bytes())
 }
 
@@ -296,7 +296,7 @@ func (f *tierFixture) walk(meanwhile func()) (saved map[string]string, err error
 func TestSnapshotOfColdValues(t *testing.T) {
 	const keys = 2000
 	f, random := newTierFixture(t, false), rng.New(3)
-	f.ks.Tier.SetRecallBudget(math.MaxInt64)
+	f.ks.Rest.Tier.SetRecallBudget(math.MaxInt64)
 	want := map[string]string{}
 	for i := range keys {
 		want[strconv.Itoa(i)] = testkit.Noise(i, 500)

@@ -52,7 +52,7 @@ func (t *Txn) Now() clock.UnixMilli { return t.now }
 // SetNow sets t's time. If t may delete expired keys, ms has to come from the keyspace's Time.
 func (t *Txn) SetNow(ms clock.UnixMilli) {
 	t.now = ms
-	t.access.Set(ms, &t.ks.policy)
+	t.access.Set(ms, &t.account.policy)
 }
 
 // TakeSharedTime moves t's time forward to the latest time that any worker has used. A command calls it when it has

@@ -31,6 +31,7 @@ import (
 func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	inSlices := n != math.MaxInt
+	part.use(tb.account)
 	for {
 		var refs []offheap.Ref
 		refs, pos = tb.d.Drain(part.heap, pos, room[:0])
@@ -41,7 +42,7 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 			}
 			part.preserve(tb, o)
 			if inSlices && lazily(o) && part.frozenAt(o) == nil { // too large for this slice
-				ks.trash.add(discarded{part: part, kind: o.Rec.Kind(), word: o.Rec.Word()})
+				ks.trash.add(discarded{part: part, account: tb.account, kind: o.Rec.Kind(), word: o.Rec.Word()})
 			} else {
 				part.discard(o)
 			}
@@ -51,14 +52,15 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 			invariant.Assert(tb.d.Len() == 0, "a discarded table has gained a record")
 			tb.d.Clear(part.heap)
 			if tb.tags != nil { // only now, because a ReadView may search the index while keys are left
-				ks.otherUsed.Add(-int64(tb.tags.Size()))
+				tb.charge(-int64(tb.tags.Size()))
 				tb.tags = nil
 			}
-			ks.otherUsed.Add(-int64(tb.listed.Size()))
+			tb.charge(-int64(tb.listed.Size()))
 			tb.listed = keylist.List{}
 			tb.dropAdaptive()
 			tb.counts = typeCounts{}
 			ks.count(tb, false)
+			ks.removeUnusedAccounts()
 			return 0
 		}
 		n -= len(refs) + 1
@@ -70,10 +72,12 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 
 // discarded is what waits to be freed: a table, or a value that no record holds.
 type discarded struct {
-	part *partition
-	tb   *table // nil for a value
-	kind dict.Kind
-	word uint64
+	part    *partition
+	tb      *table // nil for a value
+	account *Account
+	share   *Share // that of account, when it was discarded
+	kind    dict.Kind
+	word    uint64
 }
 
 // trash frees discarded tables and values in the background, oldest first.
@@ -104,6 +108,11 @@ func (tr *trash) init(ks *Keyspace) {
 func (tr *trash) add(d discarded) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
+	if d.tb != nil {
+		d.account = d.tb.account
+	}
+	d.share = d.account.Share()
+	d.share.pendingFrees.Add(1)
 	tr.list = append(tr.list, d)
 	if len(tr.list) == 1 {
 		tr.worker.Go(tr.run)
@@ -124,6 +133,7 @@ func (tr *trash) run() {
 		tr.mu.Unlock()
 		tr.free(d)
 		tr.mu.Lock()
+		d.share.pendingFrees.Add(-1)
 		tr.list = tr.list[1:]
 	}
 }
@@ -144,6 +154,7 @@ func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
 	tr.locks.LockPartition(d.part.index)
 	defer tr.locks.Release()
 	if d.tb == nil {
+		d.part.use(d.account)
 		d.word, done = value.FreeSome(d.part.heap, d.kind, d.word, trashSlice)
 		return 0, done
 	}
@@ -189,7 +200,7 @@ func (ks *Keyspace) free(part *partition, o value.Object) {
 		return
 	}
 	ks.trash.values.Add(1)
-	ks.trash.add(discarded{part: part, kind: o.Rec.Kind(), word: o.Rec.Word()})
+	ks.trash.add(discarded{part: part, account: accountOf(part.heap), kind: o.Rec.Kind(), word: o.Rec.Word()})
 }
 
 // heldUpAt reports whether frees are pending while a slow command holds part.

@@ -70,6 +70,8 @@ type Txn struct {
 	Usage Usage
 
 	ks                 *Keyspace
+	account            *Account // of the key that t has located last
+	published          Stats    // see publishStats
 	mode               Mode
 	restoredAge        adaptive.Age // see Restore
 	result             Result
@@ -120,7 +122,7 @@ func (ks *Keyspace) StopTheWorld(f func(t *Txn)) {
 // NewTxn returns a Txn for the owner of workerLock. The observer may be nil.
 func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
 	t := &Txn{ks: ks, Locks: workerLock.NewLocks(), observer: observer, random: rng.NewRandom()}
-	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
+	t.Usage.t, t.account = t, ks.accounts.none
 	t.cold.tier = ks.Tier
 	t.waits = ks.waiters.NewView(&t.Locks, t.className)
 	t.SetNow(ks.Time.Read().Milli())
@@ -187,6 +189,9 @@ func (t *Txn) Unlock() {
 	if t.knowsReadViews {
 		t.readViews, t.knowsReadViews = nil, false
 	}
+	if t.Usage.batch.Limit == 0 {
+		t.publishStats()
+	}
 	t.Usage.releaseHeaps()
 	t.Locks.Release()
 }
@@ -217,9 +222,21 @@ func (t *Txn) locate(k Key) (*partition, *table) {
 		}
 	}
 	if t.db < len(part.tables) {
-		return part, part.tables[t.db]
+		tb := part.tables[t.db]
+		t.use(part, tb.account)
+		return part, tb
 	}
-	return part, part.selected(t)
+	return part, t.locateFar(part)
+}
+
+func (t *Txn) locateFar(part *partition) *table {
+	tb := part.selected(t)
+	if tb == part.none {
+		t.use(part, t.ks.accounts.find(t.number())) // for the miss
+	} else {
+		t.use(part, tb.account)
+	}
+	return tb
 }
 
 // find looks k up. It always fills in the partition and table of l, and the position if k exists. An
@@ -283,7 +300,7 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 	o = l.object()
 	if o.Compressed() {
 		t.result.Decoded += int64(o.Frame().Length)
-		t.ks.Compression.Expansion.NoteRead(k.Hash, o, t.now)
+		t.ks.Compression.Expansion.NoteRead(&t.account.Share().Room, k.Hash, o, t.now)
 	}
 	if t.in(NoTouch) {
 		return l.readable(t), true

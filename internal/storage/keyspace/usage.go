@@ -6,10 +6,10 @@ import (
 )
 
 // A server with maxmemory compares the memory in use with its limit before each write. Adding up the heaps of all
-// partitions would make each write slower on a machine with more cores. So the heaps keep one common total, and
-// Keyspace.Used only loads it.
+// partitions would make each write slower on a machine with more cores. So the heaps keep common totals
+// (account.go), and Keyspace.Used only loads those.
 //
-// But if every allocation updated that total, all cores would contend for its cache line. So a busy owner, such as a
+// But if every allocation updated a total, all cores would contend for its cache line. So a busy owner, such as a
 // loop during its tick, opens a budget of bytes. Its allocations and frees are then added up in its Txn, and published
 // when their balance exceeds the budget in either direction, or when the owner closes the budget. In a full cache, a
 // loop frees about as much as it allocates, and so rarely publishes before the end of its tick.
@@ -26,32 +26,39 @@ func (ks *Keyspace) SetBudget(bytes int64) { ks.budget.Store(min(bytes, maxBudge
 
 // Usage is the part of a Txn that counts the memory which it allocates and frees.
 type Usage struct {
-	ks    *Keyspace
+	t     *Txn
 	batch offheap.Batch
 	heaps []*offheap.Heap // the heaps that report to batch until the Txn unlocks their partitions
 
-	// strained is the result of Keyspace.Relieve when Keyspace.Used was checkedAt, and Space.Grown was grownAt.
+	// strained is the result of Keyspace.Relieve when checkedIn.Used was checkedAt, and Space.Grown was grownAt.
 	strained           bool
+	checkedIn          *Share
 	checkedAt, grownAt int64
 }
 
 // OpenBudget lets Keyspace.Used lag behind the Txn's changes until CloseBudget.
-func (u *Usage) OpenBudget() { u.batch.Limit = u.ks.budget.Load() }
+func (u *Usage) OpenBudget() { u.batch.Limit = u.t.ks.budget.Load() }
 
 // CloseBudget publishes the Txn's changes. Later ones are published at once.
 func (u *Usage) CloseBudget() {
 	u.batch.Limit = 0
-	u.batch.Flush()
+	u.Publish()
 }
 
-// Publish makes Keyspace.Used include all of the Txn's changes so far.
-func (u *Usage) Publish() { u.batch.Flush() }
+// Publish makes Keyspace.Used include all of the Txn's changes so far, and DBUsage its Stats.
+func (u *Usage) Publish() {
+	u.batch.Flush()
+	u.t.publishStats()
+}
 
 // Unpublished returns the bytes allocated minus the bytes freed that Keyspace.Used does not include yet.
-func (u *Usage) Unpublished() int64 { return u.batch.Pending() }
+func (u *Usage) Unpublished() int64 {
+	n, _ := u.batch.Pending()
+	return n
+}
 
 // GrownSince reports whether the keyspace has grown by more than the largest budget since Keyspace.Used returned used.
-func (u *Usage) GrownSince(used int64) bool { return u.ks.Used()+u.Unpublished()-used > maxBudget }
+func (u *Usage) GrownSince(used int64) bool { return u.t.ks.Used()+u.Unpublished()-used > maxBudget }
 
 // useBudget makes the heap of part, which t has locked, count its allocations in t.Usage until t unlocks. This is only
 // an optimization: without it, the heap updates the shared total directly. A Txn that holds all partitions has nobody

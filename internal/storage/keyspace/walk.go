@@ -115,6 +115,7 @@ func (c *Snapshot) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte
 	part := c.ks.partitions[i]
 	c.lock(part)
 	defer c.unlock()
+	part.use(tb.account)
 	want := part.subtablesOf(c.ks, c.only, true)
 	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 		return tb.d.ScanSome(h, pos, want, dst)
@@ -160,7 +161,7 @@ func (c *Snapshot) save(db int, part *partition, tb *table, refs []offheap.Ref, 
 			if len(own) == 0 {
 				own = c.walker.Select(own, db)
 			}
-			own = c.walker.Record(own, o)
+			own = c.walker.Record(own, db, o)
 			c.saved.Add(1)
 		case c.withoutCold:
 			c.saved.Add(1)
@@ -356,6 +357,7 @@ func (c *Snapshot) lockHome(f *frozen) *partition {
 		part := f.part.Load()
 		c.lock(part)
 		if f.part.Load() == part { // RENAME may have moved the value during the wait
+			part.use(f.account)
 			return part
 		}
 		c.unlock()

@@ -25,7 +25,7 @@ type Shared struct {
 // Policy decides when a node may be plain again.
 type Policy interface {
 	// AdmitNode counts a read or an edit that has to decode f, and reports whether the node may become plain.
-	AdmitNode(f codec.Frame, uses *codec.ReadCount, edit bool) bool
+	AdmitNode(h *offheap.Heap, f codec.Frame, uses *codec.ReadCount, edit bool) bool
 }
 
 func sharedOf(h *offheap.Heap) *Shared { return h.Space().CompressedNodes.(*Shared) }
@@ -52,6 +52,7 @@ func Store(h *offheap.Heap, f codec.Frame) (block offheap.Ref) {
 	clear(b[atReads:headerSize])
 	copy(b[headerSize:], f.Body)
 	sharedOf(h).Codec.Retain(f)
+	h.Account.Add(offheap.Saved, f.Saved())
 	return block
 }
 
@@ -78,7 +79,9 @@ func Saved(h *offheap.Heap, block offheap.Ref) int64 {
 
 // Free frees a block from Store.
 func Free(h *offheap.Heap, block offheap.Ref) {
-	sharedOf(h).Codec.Release(Frame(h, block))
+	f := Frame(h, block)
+	sharedOf(h).Codec.Release(f)
+	h.Account.Add(offheap.Saved, -f.Saved())
 	h.Free(block, offheap.Values)
 }
 
@@ -102,7 +105,7 @@ func Read(h *offheap.Heap, block offheap.Ref, status *Status) (contents []byte, 
 	if cached := cache.Find(s.Codec, f); cached != nil {
 		return cached, true
 	}
-	if !h.Peeking && s.Policy.AdmitNode(f, CompressedNode(h, block).Reads, false) {
+	if !h.Peeking && s.Policy.AdmitNode(h, f, CompressedNode(h, block).Reads, false) {
 		status.InUse = true
 		return nil, false
 	}
@@ -142,7 +145,7 @@ type Edit struct {
 // BeginEdit is called before the compressed node in block is expanded. status is that of the node's value.
 func BeginEdit(h *offheap.Heap, block offheap.Ref, status *Status) Edit {
 	n := CompressedNode(h, block)
-	mayStay := sharedOf(h).Policy.AdmitNode(n.Frame, n.Reads, true)
+	mayStay := sharedOf(h).Policy.AdmitNode(h, n.Frame, n.Reads, true)
 	status.InUse = status.InUse || mayStay
 	return Edit{!mayStay, *n.Reads}
 }

@@ -145,8 +145,8 @@ type index struct {
 // countPieces returns the number of entries of a value. It needs no lock.
 func (x *index) countPieces(t Handle) int { return max((int(t.Length)+x.maxPiece-1)/x.maxPiece, 1) }
 
-// footprint is the size of a value's entries, in bytes. It needs no lock.
-func (x *index) footprint(t Handle) int64 {
+// Footprint is the size of a value's entries, in bytes. It needs no lock.
+func (x *index) Footprint(t Handle) int64 {
 	full := x.countPieces(t) - 1
 	return int64(full*entrySize(x.maxPiece) + entrySize(int(t.Length)-full*x.maxPiece))
 }

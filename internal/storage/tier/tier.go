@@ -280,7 +280,7 @@ func (s *Store) Delete(t Handle) {
 
 func (s *Store) count(t Handle, n int64) {
 	s.Stats.Values.Add(n)
-	s.Stats.LiveBytes.Add(n * s.footprint(t))
+	s.Stats.LiveBytes.Add(n * s.Footprint(t))
 	if s.opt.Counted != nil {
 		s.opt.Counted(int64(t.Length), int(n))
 	}

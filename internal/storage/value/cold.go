@@ -88,8 +88,9 @@ func registerCold(kind dict.Kind) {
 func (o Object) Cold() bool { return o.Rec.Residency() == dict.Cold }
 
 // Handle returns the tier handle under which the cold value o is stored.
-func (o Object) Handle() tier.Handle {
-	c := o.cold()
+func (o Object) Handle() tier.Handle { return o.cold().handle() }
+
+func (c cold) handle() tier.Handle {
 	t := tier.Handle{ID: binary.LittleEndian.Uint32(c), Length: uint32(c.get(coldBody))}
 	if t.Length == 0 {
 		t.Length = uint32(c.length())
@@ -197,6 +198,9 @@ func (c cold) count(o Object, n int64) {
 	values.PlainBytes.Add(n * int64(c.length()))
 	values.TableElements.Add(n * tableElements(o.Rec.Kind(), c.get(coldElements)))
 	c.holdDictionary(o.Heap, n)
+	o.Heap.Account.Add(offheap.Cold, n*values.Store.Footprint(c.handle()))
+	o.Heap.Account.Add(offheap.ColdValues, n)
+	o.Heap.Account.NotePiece(n * int64(c.handle().Length))
 }
 
 func (c cold) dictionary() (dictionary uint8, isFrame bool) {

@@ -227,6 +227,7 @@ func (o Object) Compress(f codec.Frame) (shape dict.Shape, stub [dict.StubSize]b
 func (c compressed) store(h *offheap.Heap, kind dict.Kind, f codec.Frame) {
 	c.setBlock(h.Clone(f.Body))
 	codecOf(h).Retain(f)
+	h.Account.Add(offheap.Saved, f.Saved())
 	c.countElements(h, kind, 1)
 }
 
@@ -242,7 +243,9 @@ func copyCompressed(h *offheap.Heap, dst []byte, o Object) {
 }
 
 func freeCompressed(o Object) {
-	codecOf(o.Heap).Release(o.Frame())
+	f := o.Frame()
+	codecOf(o.Heap).Release(f)
+	o.Heap.Account.Add(offheap.Saved, -f.Saved())
 	o.compressed().countElements(o.Heap, o.Rec.Kind(), -1)
 	o.Heap.Free(o.compressed().block(), offheap.Values)
 }

@@ -21,8 +21,8 @@ type Heap struct {
 	lazy    bool                   // postpone is set; this shares a cache line with id
 	kept    [keptSlabs]uint32      // the spans that became empty last, newest first; 0 for none
 	used    [purposes]atomic.Int64 // bytes of blocks; written by the owner only
-	Batch   *Batch                 // if set, batches the changes to total; used only by the heap's owner
-	total   *Total                 // see CountIn; may be nil
+	Account *Account               // pays from now on; may be nil; used only by the heap's owner
+	Batch   *Batch                 // if set, batches the changes to Account; used only by the heap's owner
 	pages   int64                  // pages in this heap's spans; exact only for a private heap
 	strays  strays                 // blocks that other heaps freed
 
@@ -87,7 +87,7 @@ func (h *Heap) count(p Purpose, n int64) {
 		invariant.Failf("more memory freed than allocated for %s", PurposeNames[p])
 	}
 	h.used[p].Store(v)
-	h.report(n)
+	h.charge(n)
 }
 
 // Alloc returns a block of at least n bytes. Its contents are undefined.
@@ -225,7 +225,7 @@ func (h *Heap) freeForeign(r Ref, sp *span, p Purpose) {
 	if sp.heap == sharedID {
 		h.freeShared(r, sp, p)
 	} else {
-		h.space.stray(r, sp, p)
+		h.stray(r, sp, p)
 	}
 }
 

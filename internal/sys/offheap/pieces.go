@@ -69,6 +69,7 @@ func roundPiece(size int64) int64 {
 // ResizePiece is CountPiece for a piece in h that grows or shrinks, from 0 if it is new and to 0 if it is freed.
 func (h *Heap) ResizePiece(from, to int) {
 	if roundPiece(int64(from)) != roundPiece(int64(to)) && !h.private() {
+		h.Account.NotePiece(int64(to))
 		h.space.CountPiece(int64(to), 1)
 		h.space.CountPiece(int64(from), -1)
 	}
@@ -104,6 +105,7 @@ func (h *Heap) markPiece(r Ref, p Purpose) {
 	if p == Records {
 		sp.weight = KeyWeight
 	}
+	h.Account.NotePiece(int64(sp.weight) * sp.blockSize())
 	h.space.CountPiece(int64(sp.weight)*sp.blockSize(), 1)
 }
 

@@ -332,7 +332,7 @@ func (h *Heap) freePinnable(i uint32, p Purpose) {
 	} else {
 		// Pushing the block onto its heap's remote-free stack would overwrite its first word. So only adjust that
 		// heap's count of remotely freed bytes, permanently.
-		s.heaps[sp.heap].countStray(p, sp.blockSize())
+		h.countStray(s.heaps[sp.heap], p, sp.blockSize())
 	}
 	if !s.setOwnerless(i, true) {
 		s.givePinnable(i)

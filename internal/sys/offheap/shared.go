@@ -55,8 +55,7 @@ func (h *Heap) allocShared(ci int, p Purpose) Ref {
 // freeShared frees block r of the shared slab sp.
 func (h *Heap) freeShared(r Ref, sp *span, p Purpose) {
 	h.shared[sp.class] -= min(h.shared[sp.class], 1)
-	h.strays.bytes[p].Add(sp.blockSize()) // not h.used, because another heap may have allocated the block
-	h.report(-sp.blockSize())
+	h.countStray(h, p, sp.blockSize()) // not h.used, because another heap may have allocated the block
 	shared := h.space.shared.lock(int(sp.class))
 	defer shared.mu.Unlock()
 	shared.heap.Free(r, p)

@@ -28,11 +28,11 @@ func (s *Space) enlist(h *Heap) {
 }
 
 // stray pushes block r of span sp, allocated for p, onto the remote-free stack of the heap that allocated it.
-func (s *Space) stray(r Ref, sp *span, p Purpose) {
-	owner := s.heaps[sp.heap]
-	owner.countStray(p, sp.blockSize())
+func (h *Heap) stray(r Ref, sp *span, p Purpose) {
+	owner := h.space.heaps[sp.heap]
+	h.countStray(owner, p, sp.blockSize())
 	stack := &owner.strays
-	word := (*uint64)(s.Ptr(r))
+	word := (*uint64)(h.Ptr(r))
 	for {
 		head := stack.top.Load()
 		*word = head | uint64(p)<<RefBits
@@ -44,6 +44,9 @@ func (s *Space) stray(r Ref, sp *span, p Purpose) {
 
 // TakeBack frees up to n blocks of h that others have freed.
 func (h *Heap) TakeBack(n int) {
+	account := h.Account
+	h.Account = nil // those who have freed the blocks have been credited
+	defer func() { h.Account = account }()
 	st := &h.strays
 	next := st.taken.Load()
 	if next == 0 {
@@ -55,7 +58,6 @@ func (h *Heap) TakeBack(n int) {
 		p := Purpose(word >> RefBits)
 		size := h.space.span(h.space.spanOf(r)).blockSize()
 		st.bytes[p].Add(-size)
-		h.report(size) // Free subtracts the block a second time
 		h.Free(r, p)
 		next = word & (1<<RefBits - 1)
 		if next == 0 {

@@ -39,8 +39,10 @@ var help = map[string]string{
 	"redis_start_time_seconds":                     "Unix time at which the server started.",
 	"redis_tls_certificate_info":                   "Always 1; the labels give a certificate's serial number.",
 
-	"sigrun_stopper_seconds_total": "Time for which a script or a command has stopped all other cores.",
-	"sigrun_stopper_stops_total":   "How often a script or a command has stopped all other cores.",
+	"sigrun_database_full_ratio":       "How much of its own memory and its part of the tier a database has used up.",
+	"sigrun_database_memory_max_bytes": "The limit of a database that has its own memory.",
+	"sigrun_stopper_seconds_total":     "Time for which a script or a command has stopped all other cores.",
+	"sigrun_stopper_stops_total":       "How often a script or a command has stopped all other cores.",
 
 	"redis_up": "Always 1: the server answered.",
 

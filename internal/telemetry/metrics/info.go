@@ -24,12 +24,14 @@ func (p *page) info(text string) {
 			p.field(name, value)
 		}
 	}
+	p.addOtherDatabases()
 }
 
 // sections maps each INFO section that needs special handling to the function that converts its fields.
 var sections = map[string]func(p *page, name, value string){
 	"Cluster Info":      (*page).cluster,
 	"Commandstats":      (*page).command,
+	"Databases":         (*page).databaseUsage,
 	"Errorstats":        (*page).errors,
 	"Keyspace":          (*page).database,
 	"Latencystats":      (*page).percentiles,

@@ -33,7 +33,8 @@ type page struct {
 	byName   map[string]*family
 	fields   map[string]string // INFO field names and values
 
-	userLines []string // the values of INFO users
+	userLines      []string // the values of INFO users
+	otherDatabases databaseSums
 }
 
 // family is a metric with all its samples.

@@ -103,13 +103,10 @@ func (m *Meter) Begin() {
 
 // Limited is the memory in use that counts toward maxmemory. It leaves out Clients, Tracking and Other, because
 // evicting keys would not reduce them. It is cheap enough to call for each command.
-func (m *Meter) Limited() int64 {
-	return m.ks.Used() + m.scripts.Load() + m.modules.Load() + m.own.Load()
-}
+func (m *Meter) Limited() int64 { return m.ks.Used() + m.BesideKeys() }
 
-// LimitedFor returns the memory that counts toward maxmemory, including the changes that tx has not published yet. Only
-// the owner of tx may call it.
-func (m *Meter) LimitedFor(tx *keyspace.Txn) int64 { return m.Limited() + tx.Usage.Unpublished() }
+// BesideKeys is the part of Limited that belongs to no database.
+func (m *Meter) BesideKeys() int64 { return m.scripts.Load() + m.modules.Load() + m.own.Load() }
 
 // AddModules reports by how many bytes search has grown on the Go heap, or shrunk.
 func (m *Meter) AddModules(bytes int64) { m.modules.Add(bytes) }

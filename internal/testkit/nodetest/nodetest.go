@@ -36,7 +36,9 @@ func (c *Compressor) Serve(h *offheap.Heap) *offheap.Heap {
 }
 
 // AdmitNode implements nodecodec.Policy.
-func (c *Compressor) AdmitNode(codec.Frame, *codec.ReadCount, bool) bool { return c.expands }
+func (c *Compressor) AdmitNode(*offheap.Heap, codec.Frame, *codec.ReadCount, bool) bool {
+	return c.expands
+}
 
 // CompressAll compresses all nodes that the server may compress.
 func (c *Compressor) CompressAll(chain nodecodec.Chain) { nodecodec.CompressAll(chain, c.encoder, 0) }

@@ -37,6 +37,8 @@ var applications = []application{
 	{name: "client-side cache", clients: times(1, cacheLocally)},
 	{name: "chat", clients: times(3, chat)},
 	{name: "search", clients: times(1, searchDocuments), needs: with("index"), always: true},
+	{name: "careless team", clients: times(2, beCareless), needs: with("teams"), always: true},
+	{name: "careful team", clients: times(1, beCareful), needs: with("teams"), always: true},
 	{name: "locked out", clients: times(1, tryRevokedLogins), needs: with("users"), always: true},
 }
 

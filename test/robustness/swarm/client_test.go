@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -35,6 +36,8 @@ type client struct {
 	application string
 	random      *rng.Source
 	rounds      atomic.Int64
+	db          int
+	login       *login // replaces appLogin, unless it is nil
 
 	conn *testkit.Client // nil between two connections
 	// sent and answered enclose the last call, in milliseconds of the wall clock.
@@ -150,7 +153,8 @@ func (c *client) call(commands ...[]string) ([]testkit.Reply, error) {
 
 func (c *client) isRefusal(reply testkit.Reply) bool {
 	if reply.Cause() == "OOM" {
-		return c.run.usualMemory() != ampleMemory
+		isFull := c.run.usualMemory() != ampleMemory
+		return isFull && c.db != carefulDB && !strings.Contains(reply.Text, "of database")
 	}
 	return slices.Contains(refusals, reply.Cause())
 }
@@ -183,10 +187,11 @@ func (c *client) connect() bool {
 	}
 	hello := command("HELLO", 3)
 	if c.run.has("users") {
-		hello = append(hello, "AUTH", appLogin.user, appLogin.password)
+		as := cmp.Or(c.login, &appLogin)
+		hello = append(hello, "AUTH", as.user, as.password)
 	}
 	// With this capability a replica refuses reads, which would be stale.
-	replies, err := c.conn.TryPipeline(hello, command("CLIENT", "CAPA", "redirect"))
+	replies, err := c.conn.TryPipeline(hello, command("CLIENT", "CAPA", "redirect"), command("SELECT", c.db))
 	if err != nil || slices.ContainsFunc(replies, testkit.Reply.IsError) {
 		c.disconnect()
 	}

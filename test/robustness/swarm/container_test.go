@@ -107,12 +107,12 @@ func restingState(n *harness.Node) (s state) {
 		cursor = n.Run("SCAN %s MATCH *%s* COUNT 10000", cmp.Or(cursor, "0"), brief).Elems[0].Text
 	}
 	n.Await("the end of eviction", func() bool {
-		info := n.Info()
-		limit := info.Int(n.T(), "maxmemory")
+		info := n.Info("default", "databases")
+		limit := info.Int(n.T(), "shared_maxmemory")
 		if info["tier_capacity_bytes"] != "" { // its last bytes count as room, though they are too few for a batch
 			limit += max(info.Int(n.T(), "tier_capacity_bytes")-info.Int(n.T(), "tier_live_bytes"), 0)
 		}
-		isOver := info.Int(n.T(), "sigrun_memory_data_bytes") > limit
+		isOver := info.Int(n.T(), "shared_used_memory") > limit
 		return !isOver || info["maxmemory_policy"] == "noeviction" || info.Parts("db0")["expires"] == "0"
 	})
 	n.Run("CLIENT PAUSE %d WRITE", dayMillis)

@@ -55,8 +55,16 @@ func (r *run) expectEqual(where string, got, want contents) {
 func (r *run) whilePaused(f func()) {
 	defer r.pause()()
 	r.setMaxMemory(ampleMemory)
+	r.setTeamLimits(ampleTeamLimits)
 	f()
+	r.setTeamLimits(teamLimits)
 	r.setMaxMemory(r.usualMemory())
+}
+
+func (r *run) setTeamLimits(limits string) {
+	if r.has("teams") {
+		r.configure("CONFIG SET database-maxmemory %s", testkit.Quote(limits))
+	}
 }
 
 func (r *run) setMaxMemory(size string) {

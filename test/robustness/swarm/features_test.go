@@ -25,6 +25,7 @@ var features = [][]feature{
 	{tier, {}, {}},
 	{aof("always"), aof("everysec"), {}, {}},
 	{{name: "index"}, {}},
+	{teams, {}},
 	{{name: "TLS", settings: []string{"tls-cluster yes", "tls-replication yes"}}, {}},
 	{{name: "users", settings: []string{"primaryuser " + operator.user, "primaryauth " + operator.password}}, {}},
 }
@@ -72,6 +73,9 @@ func (p *plan) usualMemory() string {
 	if p.keepsAllKeys() && !p.has("tier") {
 		return ampleMemory
 	}
+	if p.has("teams") {
+		return "14mb"
+	}
 	return "8mb"
 }
 
@@ -80,6 +84,9 @@ func (r *run) commonKind() harness.Kind {
 	k := harness.Sigrun.With(commonSettings...).With("maxmemory " + r.maxMemory)
 	for _, f := range r.features {
 		k = k.With(f.settings...)
+	}
+	if r.has("teams") {
+		k = k.With("database-maxmemory-policy " + r.teamPolicies())
 	}
 	if r.has("users") {
 		k = k.With("aclfile " + testkit.Quote(writeACLFile(r.t)))

@@ -59,7 +59,7 @@ func holdLease(c *client) {
 func reuseLock(c *client) {
 	key := c.key(c.token())
 	for ; ; c.endRound() {
-		replies := c.pipeline(command("INFO", "stats", "keyspace"), command("SET", key, "held", "NX", "PX", dayMillis))
+		replies := c.pipeline(command("INFO", "databases", "keyspace"), command("SET", key, "held", "NX", "PX", dayMillis))
 		c.expect(replies[1].IsOK(), "got %s for a free lock, want OK", replies[1])
 		conn := c.conn
 		time.Sleep(thinkTime)
@@ -69,7 +69,7 @@ func reuseLock(c *client) {
 		c.expect(!c.run.keepsAllKeys(), "a lock is gone, want it held")
 
 		// Sampling may pick any key, and a server that has loaded a key does not know its age.
-		after := c.do("INFO", "stats", "keyspace")
+		after := c.do("INFO", "databases", "keyspace")
 		if c.run.has("adaptive") && c.conn == conn {
 			expectTurnover(c, replies[0], after)
 		}
@@ -82,7 +82,7 @@ func expectTurnover(c *client, before, after testkit.Reply) {
 	counts := func(reply testkit.Reply) (keys, evicted int) {
 		info := testkit.ParseInfo(reply.Text)
 		keys, _ = strconv.Atoi(info.Parts("db0")["expires"]) // an empty database has no line
-		evicted, _ = strconv.Atoi(info["evicted_keys"])
+		evicted, _ = strconv.Atoi(info.Parts("database_0")["evicted_keys"])
 		return keys, evicted
 	}
 	keys, evicted := counts(before)

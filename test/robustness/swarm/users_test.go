@@ -32,7 +32,7 @@ func loginsOf(generation int64) (defaultUser, guest login) {
 func writeACLFile(t *testing.T) string {
 	defaultUser, guest := loginsOf(0)
 	var text []byte
-	for _, l := range []login{operator, appLogin, defaultUser, guest} {
+	for _, l := range []login{operator, appLogin, carelessLogin, defaultUser, guest} {
 		text = fmt.Appendf(text, "user %s on >%s %s\n", l.user, l.password, allRights)
 	}
 	path := filepath.Join(t.TempDir(), "users.acl")
