@@ -26,7 +26,7 @@ const (
 	// so does one whose turns cannot keep up with its rate.
 	freePart = 0.1
 	// leastSleep keeps a high rate from starting a timer for each turn.
-	leastSleep = time.Millisecond
+	leastSleep = 5 * time.Millisecond
 	// longestSleep keeps the time for a huge debt from overflowing.
 	longestSleep = 365 * 24 * time.Hour
 )
@@ -61,6 +61,15 @@ func (b *bucket) above(part float64) int64 {
 		return math.MaxInt64
 	}
 	return int64(math.Ceil(b.tokens - part*b.full()))
+}
+
+// turn returns the allowance of a turn. It ignores the balance, which is mostly near 0 then. Turns would shrink to one
+// command, and each costs the same system calls.
+func (b *bucket) turn(longest int64) int64 {
+	if b.rate == 0 {
+		return longest
+	}
+	return min(longest, int64(math.Ceil(b.rate*leastSleep.Seconds())))
 }
 
 // debt returns how long it takes until there are tokens again.
@@ -113,15 +122,15 @@ func (l *Lane) Allow(now clock.Mono, waited bool) (allowance Cost, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.balance.update(now)
+	turn := Cost{a.balance.commands.turn(longestTurn.Commands), a.balance.bytes.turn(longestTurn.Bytes)}
 	if free := a.balance.above(1 - freePart); (Cost{}).Within(free) {
-		return free, true
+		return Cost{max(free.Commands, turn.Commands), max(free.Bytes, turn.Bytes)}, true
 	}
 	if !waited && (q.lastTurn == now || !q.waiting.Empty() || a.balance.debt() > 0) {
 		return Cost{}, false
 	}
 	q.lastTurn = now
-	left := a.balance.above(0)
-	return Cost{min(left.Commands, longestTurn.Commands), min(left.Bytes, longestTurn.Bytes)}, true
+	return turn, true
 }
 
 // Charge takes what a connection has spent from the balance.

@@ -88,7 +88,7 @@ func TestWaitersAreWokenOneAtATime(t *testing.T) {
 		turn, end := l.Wait()
 		turns, ends = append(turns, turn), append(ends, end)
 	}
-	manual.Advance(100 * time.Millisecond) // enough for all of them
+	manual.Advance(60 * time.Millisecond) // enough for all of them
 	for i, turn := range turns {
 		turn.Await()
 		if slices.ContainsFunc(turns[i+1:], event.Event.Fired) {
