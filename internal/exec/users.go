@@ -69,11 +69,12 @@ func (u *userLimits) mayRun(s *session.Session, spec *command.Spec, argv [][]byt
 		spec.ArityOK(len(argv)) && u.w.acl.check(s.User(), spec, argv, s.DB).Reason == acl.Granted
 }
 
-// begin gets an allowance for s, and reports whether s may go on. A request that has waited for anything may, because
-// it would lose its place or its values.
+// begin gets an allowance for s, and reports whether s may go on. A request that has waited for something else may
+// even without an allowance, because it would lose its place or its values.
 func (u *userLimits) begin(s *session.Session, waited bool) (ok bool) {
 	u.settle()
-	u.allowance, ok = s.Account.Lane.Allow(u.w.turn.began, waited || s.Is(session.Retrying))
+	u.allowance, ok = s.Account.Lane.Allow(u.w.turn.began, waited)
+	ok = ok || s.Is(session.Retrying)
 	if ok {
 		u.session, u.lane, u.offset = s, s.Account.Lane, quota.Cost{}
 		before := u.spent()

@@ -77,6 +77,7 @@ func turnedAway(t *testing.T, c *testkit.Client, want string) {
 	if got := string(c.ReadAll()); got != "-"+want+"\r\n" {
 		t.Fatalf("received %q, want only the error %q", got, want)
 	}
+	c.Close()
 }
 
 func TestUserCountsOutlastConnections(t *testing.T) {
@@ -362,4 +363,19 @@ func TestLargeArgumentIsNotKept(t *testing.T) {
 	replies(t, c, tooLarge, "PONG")
 	testkit.NoError(t, c.SendRaw([]byte("*2\r\n$4\r\nECHO\r\n$"+strconv.Itoa(size)+"\r\n"+strings.Repeat("x", size+2))))
 	turnedAway(t, c, "ERR Protocol error: invalid CRLF in request")
+}
+
+// TestOtherWaitsEarnNoTurn matters for a user whose every request waits for something else, such as the disk tier.
+func TestOtherWaitsEarnNoTurn(t *testing.T) {
+	r, _ := startStill(t, "user-max-commands-per-second", "shop 1000")
+	writer, reader := r.as("shop"), r.as("shop")
+	r.look.MustDo("CLIENT", "PAUSE", "1000", "WRITE")
+	send(t, writer, "INCR n", "INCR n")
+	r.await("blocked_clients", 1)
+	reader.MustDo("EVAL_RO", "for i = 1, 5000 do redis.call('get', 'n') end", "0")
+	r.look.MustDo("CLIENT", "UNPAUSE")
+	replies(t, writer, "1")
+	if n := r.look.MustDo("GET", "n").Text; n != "1" {
+		t.Errorf("%s commands have run in debt, want only the one that was admitted before", n)
+	}
 }
