@@ -38,7 +38,7 @@ func (u *userLimits) admit(r *request, spec *command.Spec, argv [][]byte) error 
 	if s.Is(session.Newcomer) && (!s.LoggedIn() || spec != nil && spec.Is(command.NoAuth)) {
 		return u.checkSize(r, spec, argv) // the request may be for another user
 	}
-	spared := spec != nil && spec.Is(command.Admin) && u.mayRun(s, spec, argv)
+	spared := spec != nil && spec.Categories&command.CatAdmin != 0 && u.mayRun(s, spec, argv)
 	if s.Is(session.Newcomer) && !s.Join(spared) && !spared {
 		return errUserClients
 	}
