@@ -93,6 +93,15 @@ func TestRestoreOfOneDatabase(test *testing.T) {
 	t.restore("--db", "3", "--dir", t.TempDir()).ends(2, "need --target")
 }
 
+func TestRestoreIntoADatabaseWithItsOwnLimit(test *testing.T) {
+	t := newTool(test)
+	n := harness.Sigrun.Start(t, "database-maxmemory 0 3mb 1 1mb")
+	addNoise(n, 2)
+	t.backup(n.Addr).ends(0, "")
+	t.restore("--db", "0", "--target", n.Addr+"/1").ends(1, "database-maxmemory allows")
+	t.restore("--db", "0", "--target", n.Addr, "--replace").endsWith("Restored 8 keys")
+}
+
 func TestTargetThatHidesEvictionsIsRefused(test *testing.T) {
 	t := newTool(test)
 	t.backup(fill(harness.Sigrun.Start(t), classicData).Addr).ends(0, "")
