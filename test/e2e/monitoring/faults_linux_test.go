@@ -20,6 +20,8 @@ import (
 // setups has the test for each group of alerts, and for the dashboard's row of the same name.
 var setups = map[string]func(*rig){
 	"servers":     testServer,
+	"databases":   testDatabases,
+	"users":       testUsers,
 	"disk":        testDisk,
 	"tier":        testTier,
 	"backups":     testBackups,
@@ -87,6 +89,28 @@ func breakDisk(r *rig, n *harness.Node) {
 	r.fires("SigrunAOFRewriteFailing", n, func() { n.Ask("BGREWRITEAOF") })
 	r.fires("SigrunAOFFailing", n, func() { n.Dial().Send("SET", "k", "v") })
 }
+
+func testDatabases(r *rig) {
+	n := r.scraped().Start(r, "database-maxmemory 0 10mb 1 1mb", "database-maxmemory-policy 1 allkeys-lru",
+		"value-compression no")
+	cache := n.Dial() // full, and yet healthy
+	cache.MustDo("SELECT", "1")
+	for i := range 2000 {
+		cache.MustDo("SETRANGE", fmt.Sprint(i), "1000", "x")
+	}
+	r.checkHealthy(n)
+	if !r.prometheus.has(`max_over_time(sigrun_database_full_ratio{db="1"}[1m]) > 0.9`) {
+		r.Error("the cache is not full")
+	}
+	r.fires("SigrunDatabaseAlmostFull", n, func() { n.Run("DEBUG POPULATE 9200 job 1000") })
+	r.fires("SigrunMemoryAlmostFull", n, func() { // only what the other databases share
+		n.Run("SELECT 2")
+		n.Run("SETRANGE large 50000000 x")
+		n.Do("CONFIG", "SET", "database-maxmemory", "0 500mb", "maxmemory", fmt.Sprint(501<<20+54_000_000))
+	})
+}
+
+func testUsers(r *rig) { r.checkHealthy(r.scraped().Start(r, "user-maxclients default 100")) }
 
 func testDisk(r *rig) {
 	disk := disks.New(r, 700<<20)

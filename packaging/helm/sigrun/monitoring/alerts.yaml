@@ -26,9 +26,10 @@ groups:
           summary: "{{ $labels.instance }} has restarted at least three times in half an hour."
           description: Read the end of its previous log. If memory ran out, raise the container's memory limit.
       # A server with a tier keeps its memory almost full. The group sigrun-tier watches it instead.
+      # Databases with their own memory do not count here. The group sigrun-databases watches those.
       - alert: SigrunMemoryAlmostFull
         expr: |-
-          sigrun_memory_data_bytes{job=~"sigrun.*"} / (sigrun_memory_data_limit_bytes{job=~"sigrun.*"} > 0) > 0.9
+          sigrun_shared_used_memory_bytes{job=~"sigrun.*"} / (sigrun_shared_maxmemory_bytes{job=~"sigrun.*"} > 0) > 0.9
           and on (job, instance) redis_instance_info{job=~"sigrun.*",maxmemory_policy="noeviction"}
           unless sigrun_tier_capacity_bytes{job=~"sigrun.*"} > 0
         for: 5m
@@ -41,7 +42,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is rejecting writes with {{ $labels.err }}."
-          description: For OOM, raise maxmemory and the container's limit. For MISCONF, repair the disk. For NOREPLICAS, bring the replicas back.
+          description: For OOM, raise maxmemory and the container's limit, or the database-maxmemory of a database that INFO databases shows as full. For MISCONF, repair the disk. For NOREPLICAS, bring the replicas back.
       - alert: SigrunTooManyClients
         expr: redis_connected_clients{job=~"sigrun.*"} / redis_max_clients{job=~"sigrun.*"} > 0.9
         for: 5m
@@ -97,6 +98,17 @@ groups:
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires in less than a week.
           description: Renew it. Unless tls-auto-reload-interval is set, load it with CONFIG SET tls-cert-file.
+
+  - name: sigrun-databases
+    rules:
+      # The ratio includes the room that the database still has on a tier.
+      - alert: SigrunDatabaseAlmostFull
+        expr: sigrun_database_full_ratio{job=~"sigrun.*",policy="noeviction"} > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Database {{ $labels.db }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full, and eviction is disabled."
+          description: Raise its database-maxmemory, or delete data; PREFIXES in that database shows what takes the room. For a cache, set database-maxmemory-policy.
 
   - name: sigrun-disk
     rules:
