@@ -3,6 +3,8 @@ package findings
 import (
 	"cmp"
 	"fmt"
+	"iter"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"sigrun/internal/config"
+	"sigrun/internal/net/client"
 )
 
 // rules are all checks. Each returns nil if it finds nothing.
@@ -19,6 +22,7 @@ var rules = []struct {
 }{
 	{"loading", "", loading},
 	{"memory-full", "keys", memoryFull},
+	{"database-full", "settings?q=database-maxmemory", databaseFull},
 	{"tier-failing", "reference?topic=tier-dir", tierFailing},
 	{"tier-full", "settings?q=tier-max-size", tierFull},
 	{"keys-fill-memory", "keys", keysFillMemory},
@@ -62,7 +66,7 @@ func loading(f *facts) *Finding {
 }
 
 func memoryFull(f *facts) *Finding {
-	used, limit := f.limitedMemory(), f.info.Int("maxmemory")
+	used, limit := f.sharedMemory()
 	if limit == 0 || f.canEvict() || f.hasTier() {
 		return nil
 	}
@@ -82,16 +86,49 @@ func memoryFull(f *facts) *Finding {
 	return nil
 }
 
-// limitedMemory is the bytes that count towards maxmemory.
-func (f *facts) limitedMemory() int64 {
-	return f.info.Int("used_memory") - f.info.Int("mem_not_counted_for_evict")
+// sharedMemory returns the bytes that count towards maxmemory, and that limit.
+// It leaves out the databases that have their own.
+func (f *facts) sharedMemory() (used, limit int64) {
+	if len(f.info.LimitedDatabases()) > 0 {
+		return f.info.Int("shared_used_memory"), f.info.Int("shared_maxmemory")
+	}
+	return f.info.Int("used_memory") - f.info.Int("mem_not_counted_for_evict"), f.info.Int("maxmemory")
 }
 
-func (f *facts) isAtMemoryLimit() bool { return f.limitedMemory() >= f.info.Int("maxmemory")/100*99 }
+func (f *facts) isAtMemoryLimit() bool {
+	used, limit := f.sharedMemory()
+	return used >= limit/100*99
+}
+
+// databaseFull reports the fullest of the databases that have their own limit, and cannot evict.
+func databaseFull(f *facts) *Finding {
+	limited := f.info.LimitedDatabases()
+	maps.DeleteFunc(limited, func(db int, own client.Info) bool {
+		return own.Int("full_percent") < 85 || f.canEvictIn(own["maxmemory_policy"], slices.Values([]int{db}))
+	})
+	if len(limited) == 0 {
+		return nil
+	}
+	db := slices.MaxFunc(slices.Sorted(maps.Keys(limited)), func(a, b int) int {
+		return cmp.Compare(limited[a].Int("full_percent"), limited[b].Int("full_percent"))
+	})
+	own, level, text := limited[db], Warning, "Database %d is nearly full. Its writes will fail at the limit."
+	if own.Int("full_percent") >= 99 {
+		level, text = Critical, "Database %d is full, so its writes fail."
+	}
+	return found(level, fmt.Sprintf(text, db),
+		"%s of %s is in use, and the %s policy cannot evict any key. Raise its database-maxmemory or delete keys.",
+		size(own.Int("used_memory")), size(own.Int("maxmemory")), own["maxmemory_policy"])
+}
 
 func (f *facts) canEvict() bool {
-	policy := f.info["maxmemory_policy"]
-	for db := range f.info.Databases() {
+	shared := f.info.Databases()
+	maps.DeleteFunc(shared, func(db int, _ int64) bool { return f.info.Database(db).Int("maxmemory") > 0 })
+	return f.canEvictIn(f.info["maxmemory_policy"], maps.Keys(shared))
+}
+
+func (f *facts) canEvictIn(policy string, databases iter.Seq[int]) bool {
+	for db := range databases {
 		if strings.HasPrefix(policy, "volatile") && f.info.Parts("db"+strconv.Itoa(db)).Int("expires") > 0 {
 			return true
 		}

@@ -44,6 +44,10 @@ func tier(text string) facts {
 	return facts{info: fields("used_memory:950000 tier_state:ok tier_direct_io:1 tier_capacity_bytes:1000 " + text)}
 }
 
+func database(db int, policy string, percent int) string {
+	return fmt.Sprintf("database_%d:maxmemory=1000,maxmemory_policy=%s,full_percent=%d ", db, policy, percent)
+}
+
 // Each case changes a healthy server. Those without a rule come close to one, and must find nothing.
 var cases = []struct {
 	rule, text string
@@ -56,6 +60,12 @@ var cases = []struct {
 	{"", "", facts{info: fields("used_memory:900000 maxmemory_policy:volatile-lru db0:keys=1,expires=1")}},
 	{"memory-full", "full in 10 minutes", facts{metrics: metric("memory", func(s int) int { return 1000 * s })}},
 	{"", "", facts{metrics: metric("memory", func(s int) int { return 10_000 * min(s, 30) })}},
+	{"memory-full", "writes fail", facts{info: fields(database(1, "noeviction", 0) +
+		"shared_used_memory:900 shared_maxmemory:900")}},
+	{"database-full", "Database 2 is full", facts{info: fields(database(1, "noeviction", 90) +
+		database(2, "volatile-lru", 99))}},
+	{"database-full", "Database 1 is nearly full", facts{info: fields(database(1, "noeviction", 85))}},
+	{"", "", facts{info: fields(database(1, "noeviction", 84) + database(2, "allkeys-lru", 100))}},
 	{"", "", tier("used_memory:1000001 tier_live_bytes:800")},
 	{"memory-full", "nearly full", tier("tier_state:full tier_capacity_bytes:0")},
 	{"tier-failing", "cannot write", tier("tier_state:failing maxmemory_policy:allkeys-lru")},

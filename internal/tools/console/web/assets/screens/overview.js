@@ -9,6 +9,7 @@ import { badge, column, eventTable, figures, live, note, numbers, panel, table, 
 import { clusterReport, clusterTotals, nodePanel, queryable } from './cluster.js';
 import { isSharded } from './header.js';
 import { tierPanel } from './tier.js';
+import { usagePanels } from './usage.js';
 
 const levels = [
   ['note', ''],
@@ -193,6 +194,7 @@ export function overview(view) {
       live(view, () => history(view, window, cursor), window.last > 600 ? 30 : 3),
       window.control,
     ),
+    usagePanels(view),
     panel('Memory accounts', live(view, accounts, 10)),
     panel('Events', live(view, events, 10)),
   ];
