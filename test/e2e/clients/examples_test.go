@@ -21,6 +21,7 @@ var examples = []struct {
 	{"job-queue", python(""), "workers crash failure"},
 	{"ai-search", python(""), "questions unrelated keywords injection restart"},
 	{"production", javaScript(""), "job password"},
+	{"teams", javaScript(""), "accidents without_limits"},
 }
 
 // TestExamples runs examples/check_NAME.py for each application, with the libraries that the application pins and

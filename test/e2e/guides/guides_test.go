@@ -24,7 +24,7 @@ var (
 )
 
 // guides are the names of both the pages and their directories in examples/.
-var guides = []string{"cache", "sessions", "job-queue", "ai-search", "production", "backup"}
+var guides = []string{"cache", "sessions", "job-queue", "ai-search", "production", "teams", "backup"}
 
 // TestGuidesQuoteTheirExamples requires config files to be quoted in full, and code in consecutive whole lines.
 func TestGuidesQuoteTheirExamples(t *testing.T) {

@@ -97,7 +97,7 @@ func (r *reader) enter(command, want string) {
 	case strings.HasPrefix(command, "make run"):
 		r.stopServer()
 		r.stopServer = r.serve(command, "bin/sigrun cli")
-	case strings.HasSuffix(command, "quorum up"):
+	case strings.Contains(command, "quorum up"):
 		r.t.Cleanup(r.serve(command, "The group is ok."))
 	case strings.HasSuffix(command, "console &"):
 		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "#token="))
