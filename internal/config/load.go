@@ -460,6 +460,9 @@ func (l *loader) conflicts() (errs []error) {
 	if err := s.CheckGroup(); err != nil {
 		errs = append(errs, &FileError{Version: s.opt.Version, Reason: err.Error()})
 	}
+	if err := s.DatabaseLimits().Check(s.DatabaseCount(), s.roomUnder(s.Uint(MaxMemory))); err != nil {
+		errs = append(errs, &FileError{Version: s.opt.Version, Reason: err.Error()})
+	}
 	if l.unknownModuleLine != nil && len(s.directives.Modules) == 0 {
 		const reason = "Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting"
 		errs = append(errs, l.wrong(l.unknownModuleLine, reason+l.suggestLine(l.unknownModuleLine)))

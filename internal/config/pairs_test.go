@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -57,5 +58,33 @@ func TestPairsThatDoNotFitAreRefused(t *testing.T) {
 	}
 	if got := s.Text(DatabaseMaxMemory); got != "1 62914560" {
 		t.Errorf("refused changes have left %q", got)
+	}
+}
+
+func TestPairsSurviveARewrite(t *testing.T) {
+	fsys := tree(t, map[string]string{
+		"/data/t.conf": always + "database-maxmemory 1 2mb\ndatabase-maxmemory 2 3mb 3 4mb\nuser-maxclients shop 5\n",
+	})
+	s := start(t, fsys)
+	err := set(s, "database-maxmemory", "2 0 4 1500000", "database-maxmemory-policy", "4 allkeys-lfu",
+		"user-maxclients", "shop 0", "user-max-bulk-len", `#sh"op 1kb`)
+	if err := errors.Join(err, s.Rewrite()); err != nil {
+		t.Fatal(err)
+	}
+	again := start(t, fsys)
+	for id, want := range map[ID]string{
+		DatabaseMaxMemory: "1 2097152 3 4194304 4 1500000", DatabaseMaxMemoryPolicy: "4 allkeys-lfu",
+		UserMaxClients: "", UserMaxBulkLen: `#sh"op 1024`,
+	} {
+		if got := again.Text(id); got != want {
+			t.Errorf("%s is %q, want %q, from\n%s", id.Name(), got, want, content(t, fsys))
+		}
+	}
+}
+
+func TestCheckFindsLimitsThatDoNotFit(t *testing.T) {
+	report := check(t, map[string]string{"/data/t.conf": "database-maxmemory 1 20mb\nmaxmemory 10mb\n"}, "t.conf")
+	if !strings.Contains(report, "adds up to 20mb") {
+		t.Errorf("got %q, want the limits refused", report)
 	}
 }

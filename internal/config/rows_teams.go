@@ -94,6 +94,13 @@ func (s *Store) LimitData(room func(maxMemory uint64) int64) {
 	s.room = room
 }
 
+func (s *Store) roomUnder(maxMemory uint64) int64 {
+	if s.room != nil {
+		return s.room(maxMemory)
+	}
+	return int64(min(maxMemory, math.MaxInt64))
+}
+
 // checkDatabases refuses changes after which the limits of the databases would not fit together.
 func (u *update) checkDatabases() error {
 	i := slices.IndexFunc(u.changes, func(c change) bool {
@@ -108,11 +115,7 @@ func (u *update) checkDatabases() error {
 		}
 		return u.store.value(id)
 	})
-	room := int64(min(limits.MaxMemory, math.MaxInt64))
-	if u.store.room != nil {
-		room = u.store.room(limits.MaxMemory)
-	}
-	if err := limits.Check(u.store.DatabaseCount(), room); err != nil {
+	if err := limits.Check(u.store.DatabaseCount(), u.store.roomUnder(limits.MaxMemory)); err != nil {
 		return &SetError{u.changes[i].name, err.Error()}
 	}
 	return nil
