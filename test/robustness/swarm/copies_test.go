@@ -17,10 +17,23 @@ const brief = "brief:"
 // tells which key differs.
 type contents map[string]string
 
-func contentsOf(n *harness.Node) contents {
+func (r *run) contentsOf(n *harness.Node) contents {
 	c := n.Dial()
 	defer c.Close()
 	c.Do("READONLY")
+	all := contents{}
+	all.add(n, c, "")
+	if r.has("teams") {
+		for _, db := range []int{carelessDB, carefulDB} {
+			c.MustDo(command("SELECT", db)...)
+			all.add(n, c, fmt.Sprint(" of database ", db))
+		}
+	}
+	return all
+}
+
+// add adds the keys of the database that c has selected, with a suffix.
+func (all contents) add(n *harness.Node, c *testkit.Client, suffix string) {
 	keys := slices.DeleteFunc(c.MustDo("KEYS", "*").Texts(), func(key string) bool {
 		return strings.Contains(key, brief)
 	})
@@ -29,15 +42,13 @@ func contentsOf(n *harness.Node) contents {
 		commands = append(commands, command("DEBUG", "DIGEST-VALUE", key), command("PEXPIRETIME", key))
 	}
 	replies := c.Pipeline(commands...)
-	all := contents{}
 	for i, key := range keys {
 		digest, deadline := replies[2*i], replies[2*i+1]
 		if digest.IsError() || deadline.IsError() {
 			n.T().Fatalf("port %s answers %s and %s for %s, want no error", n.Port, digest, deadline, key)
 		}
-		all[key] = digest.Elems[0].Text + " until " + deadline.Text
+		all[key+suffix] = digest.Elems[0].Text + " until " + deadline.Text
 	}
-	return all
 }
 
 func (r *run) expectEqual(where string, got, want contents) {
@@ -63,7 +74,7 @@ func (r *run) whilePaused(f func()) {
 
 func (r *run) setTeamLimits(limits string) {
 	if r.has("teams") {
-		r.configure("CONFIG SET database-maxmemory %s", testkit.Quote(limits))
+		r.configureWith("CONFIG", "SET", "database-maxmemory", limits)
 	}
 }
 
@@ -77,10 +88,10 @@ func (r *run) agreedContents() contents {
 	all := contents{}
 	for shard := range r.setup.shards {
 		primary := r.primary(shard)
-		want := contentsOf(primary)
+		want := r.contentsOf(primary)
 		for _, replica := range r.copiesOf(shard)[1:] {
 			replica.AwaitOffsetOf(primary)
-			r.expectEqual(fmt.Sprint("the replica on port ", replica.Port), contentsOf(replica), want)
+			r.expectEqual(fmt.Sprint("the replica on port ", replica.Port), r.contentsOf(replica), want)
 			// This covers the brief keys too, of which some may be expiring right now.
 			replica.Await("the primary's digest", func() bool { return replica.Digest() == primary.Digest() })
 		}
@@ -97,7 +108,7 @@ func (r *run) compareAllCopies() {
 
 	restored := harness.Sigrun.Start(r.t)
 	r.runTool(restored, "restore", r.backUp(), "--target")
-	r.expectEqual("the restored backup", contentsOf(restored), want)
+	r.expectEqual("the restored backup", r.contentsOf(restored), want)
 
 	for _, n := range r.nodes() {
 		r.restart(n)

@@ -16,6 +16,9 @@
 // end is different: with the same settings and limit, servers must load that state from both kinds of file, and follow
 // it.
 //
+// With the feature "teams", a careless and a careful team have a database with its own memory each. Nobody else may
+// lose a key or be refused for what the careless one does.
+//
 // No event may lose an acknowledged write. The invariants hold however long a process is delayed: they compare the
 // servers' times only with the times at which a call was sent and answered, on the same clock.
 //

@@ -173,11 +173,15 @@ func (r *run) nodes() (all []*harness.Node) {
 
 // configure changes a setting or a user on all servers. Groups spread the change by themselves.
 func (r *run) configure(format string, args ...any) {
+	r.configureWith(strings.Fields(fmt.Sprintf(format, args...))...)
+}
+
+func (r *run) configureWith(args ...string) {
 	nodes := r.nodes()
 	if r.setup.quorum {
 		nodes = nodes[:1]
 	}
 	for _, n := range nodes {
-		n.Run(format, args...)
+		n.Do(args...)
 	}
 }

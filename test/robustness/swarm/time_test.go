@@ -59,7 +59,8 @@ func holdLease(c *client) {
 func reuseLock(c *client) {
 	key := c.key(c.token())
 	for ; ; c.endRound() {
-		replies := c.pipeline(command("INFO", "databases", "keyspace"), command("SET", key, "held", "NX", "PX", dayMillis))
+		info := command("INFO", "databases", "keyspace")
+		replies := c.pipeline(info, command("SET", key, "held", "NX", "PX", dayMillis))
 		c.expect(replies[1].IsOK(), "got %s for a free lock, want OK", replies[1])
 		conn := c.conn
 		time.Sleep(thinkTime)
