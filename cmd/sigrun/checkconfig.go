@@ -11,6 +11,7 @@ import (
 
 	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/sentinel/conf"
 	"sigrun/internal/sys/logs"
@@ -84,7 +85,18 @@ func checkConfig(args ...string) []config.Finding {
 	if err := loadUsers(cfg, fsys); err != nil && !mayRepeatAnError {
 		findings = append(findings, cfg.Fatal(err))
 	}
+	if err := checkMemoryLimit(cfg); err != nil && !slices.ContainsFunc(findings, isFatal) {
+		findings = append(findings, cfg.Fatal(err))
+	}
 	return append(findings, checkSentinelLines(cfg)...)
+}
+
+// checkMemoryLimit checks the databases' limits against memory-limit. The server's container may be another than this.
+func checkMemoryLimit(cfg *config.Store) error {
+	var limiter memory.Limiter
+	limit := cfg.Int(config.MemoryLimit)
+	limiter.Configure(limit, limit > 0)
+	return cfg.DatabaseLimits().Check(cfg.DatabaseCount(), limiter.DataLimit(cfg.Uint(config.MaxMemory)))
 }
 
 func namesRole(rule string) bool { return strings.HasPrefix(strings.ToLower(rule), "role=") }

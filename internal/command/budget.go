@@ -1,10 +1,10 @@
 package command
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
-	"sigrun/internal/memory"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
@@ -45,16 +45,15 @@ func budgeted(handler Handler) Handler {
 			m.truncateReply(c, c.ReplyStart)
 			return wait
 		}
-		c.Outcome.Starved = m.budget.Err() == budget.ErrMemory // also if only some items have failed
+		// That holds also if only some items have failed.
+		c.Outcome.Starved = m.budget.Err() == budget.ErrMemory && !m.budget.OverPart()
 		if err != nil && err == m.budget.Err() {
 			m.truncateReply(c, c.ReplyStart)
 		} else {
 			m.truncateReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
 		}
-		if need := m.budget.Need(); err == budget.ErrMemory && need > 0 {
-			if limit := CheckShare(c, int(need), (*memory.Usage).HasRoom); limit != nil {
-				c.Outcome.Starved, err = false, limit
-			}
+		if m.budget.OverPart() && errors.Is(err, budget.ErrMemory) {
+			return OOM(c.Tx)
 		}
 		return err
 	}

@@ -11,9 +11,8 @@ import (
 // ReplyFirst. The rest of this file is for the executor.
 
 // Reserve returns an OOM error if size more bytes would break the container's limit, or that of the database.
-// Otherwise it keeps other commands
-// from counting on them until the handler returns. Call it before allocating an amount that does not follow from the
-// length of the request, as in COPY.
+// Otherwise it keeps other commands from counting on them until the handler returns. Call it before allocating an
+// amount that does not follow from the length of the request, as in COPY.
 func (c *Ctx) Reserve(size int) error {
 	b := &c.meter.budget
 	if size > budget.FreeBytes && !c.Replayed() {

@@ -21,23 +21,36 @@ func (e ShareError) Error() string { return string(e) }
 
 // OOM returns the reply to a write that does not fit into the selected database. It names the limit.
 func OOM(t *keyspace.Txn) error {
-	const prefix = "OOM command not allowed when used memory > "
-	switch {
-	case !t.Keyspace().Split():
+	if !t.Keyspace().Split() {
 		return ErrOOM
-	case t.Share().DB < 0:
-		return ShareError(prefix + "'maxmemory' less the 'database-maxmemory' of other databases.")
 	}
-	return ShareError(prefix + "'database-maxmemory' of database " + strconv.Itoa(t.Share().DB) + ".")
+	return errorOf(t.Share())
+}
+
+func errorOf(share *keyspace.Share) ShareError {
+	const prefix = "OOM command not allowed when used memory > "
+	if share.DB < 0 {
+		return prefix + "'maxmemory' less the 'database-maxmemory' of other databases."
+	}
+	return ShareError(prefix + "'database-maxmemory' of database " + strconv.Itoa(share.DB) + ".")
 }
 
 // CheckShare returns OOM unless the selected database may get size more bytes. rule decides near the limit, and is a
 // method of memory.Usage such as Takes.
 func CheckShare(c *Ctx, size int, rule func(*memory.Usage, int64) bool) error {
+	return checkIn(c, c.Tx.Share(), size, rule)
+}
+
+// CheckCommon is CheckShare for what belongs to no database, such as a loaded script. That counts in the rest, whichever
+// database is selected.
+func (c *Ctx) CheckCommon(size int) error {
+	return checkIn(c, c.Tx.Keyspace().Rest, size, (*memory.Usage).Takes)
+}
+
+func checkIn(c *Ctx, share *keyspace.Share, size int, rule func(*memory.Usage, int64) bool) error {
 	if !c.Tx.Keyspace().Split() || c.Replayed() {
 		return nil
 	}
-	share := c.Tx.Share()
 	if share.DB >= 0 && share.Used()+int64(size) <= share.Limit.Bytes() {
 		return nil
 	}
@@ -46,7 +59,7 @@ func CheckShare(c *Ctx, size int, rule func(*memory.Usage, int64) bool) error {
 	if u.Ignored || rule(&u, int64(size)) {
 		return nil
 	}
-	return OOM(c.Tx)
+	return errorOf(share)
 }
 
 // CheckTransfer is CheckShare for moving or copying o from the selected database to db.
@@ -67,14 +80,12 @@ func (c *Ctx) CheckSwap(a, b int) error {
 	if ks.ShareOf(a) == ks.ShareOf(b) || c.Replayed() {
 		return nil
 	}
-	defer c.Tx.Select(c.Tx.DB())
 	c.Tx.Usage.Publish()
 	for _, pair := range [...][2]int{{a, b}, {b, a}} {
 		leaves, arrives := ks.UsageOf(pair[0]), ks.UsageOf(pair[1])
 		u := leaves.Share.Room.Usage()
 		if !u.Ignored && !u.Holds(arrives.Bytes-leaves.Bytes, arrives.ColdBytes-leaves.ColdBytes) {
-			c.Tx.Select(pair[0])
-			return OOM(c.Tx)
+			return errorOf(leaves.Share)
 		}
 	}
 	return nil

@@ -26,9 +26,12 @@ var teamRows = []row{
 // teamLimit is a number of bytes up to a petabyte, so that sums do not overflow.
 var teamLimit = size(0, 1<<50)
 
-// LeastDataMemory is the lowest limit of a database, and the least that the limits must leave to the other databases.
-// It catches a forgotten unit before that evicts all keys.
-const LeastDataMemory = 1 << 20
+const (
+	// leastDatabaseMemory is the lowest limit of a database. It catches a forgotten unit before that evicts all keys.
+	leastDatabaseMemory = 1 << 20
+	// LeastRestMemory is what the limits must leave to the other databases. The server itself takes most of it.
+	LeastRestMemory = 4 << 20
+)
 
 // DatabaseLimits are the settings that have to fit together for databases to have their own memory.
 type DatabaseLimits struct {
@@ -45,7 +48,7 @@ func (l DatabaseLimits) Check(databases int, room int64) error {
 		switch {
 		case db >= databases:
 			return fmt.Errorf("database-maxmemory names database %d, but the last one is %d", db, databases-1)
-		case l.Limits[db] < LeastDataMemory:
+		case l.Limits[db] < leastDatabaseMemory:
 			return fmt.Errorf("database %d needs a database-maxmemory of at least 1mb, or 0 for none", db)
 		}
 		sum = min(sum+l.Limits[db], math.MaxInt64/2)
@@ -56,14 +59,14 @@ func (l DatabaseLimits) Check(databases int, room int64) error {
 				"database-maxmemory, or the database-maxmemory-policy 'default'", db)
 		}
 	}
-	if sum == 0 || room == 0 || sum <= room-LeastDataMemory {
+	if sum == 0 || room == 0 || sum <= room-LeastRestMemory {
 		return nil
 	}
 	what := "maxmemory is"
 	if uint64(room) != l.MaxMemory {
 		what = "the memory limit leaves for data only"
 	}
-	return fmt.Errorf("database-maxmemory adds up to %s, and the other databases need at least 1mb, but %s %s",
+	return fmt.Errorf("database-maxmemory adds up to %s, and the other databases need at least 4mb, but %s %s",
 		sizeText(uint64(sum)), what, sizeText(uint64(room)))
 }
 

@@ -102,6 +102,8 @@ type Hooks struct {
 	Active func()
 	// Opened is called for each accepted session, before its first command.
 	Opened func(s *session.Session)
+	// Local reports whether a session is for administering this member of a quorum group, and not for applications.
+	Local func(s *session.Session) bool
 	// Reconcile is called with a command from an AOF or a primary that has changed nothing, and with its error. It may
 	// adjust the keys to what the original server had, and then return true to have the command run again. A
 	// failure becomes the error of the command.

@@ -13,6 +13,10 @@ import (
 
 const fullText = "-ERR max number of clients reached\r\n"
 
+// localPlaces is how many connections beyond maxclients a member of a group takes on its local port, so that an
+// administrator gets in without having prepared for it.
+const localPlaces = 10
+
 // accept counts a new session as a client, or sends it a refusal and closes it. It
 // reports whether s may stay.
 func (cl *clientLimits) accept(s *session.Session) bool {
@@ -44,6 +48,9 @@ func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 		e.Sessions.Counts.Priority.Load()
 	full := clients > most || !s.Is(session.Priority) && clients-priority > most-reserved
 	hasReserve := s.Is(session.Priority) && priority <= reserved
+	if full && e.Hooks.Local != nil && e.Hooks.Local(s) {
+		full = clients > most+localPlaces
+	}
 	switch {
 	case full && !quota.AnyLimit(e.Config):
 		return fullText

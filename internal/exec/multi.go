@@ -26,8 +26,8 @@ type multiExecutor struct {
 
 	keys      command.KeyFinder
 	valueKeys []keyspace.Key
-	spare     *session.Queue  // the last transaction's queue, for reuse; may be nil
-	unseen    keyspace.Hashes // the keys of those commands of the running transaction that have lacked memory
+	spare     *session.Queue   // the last transaction's queue, for reuse; may be nil
+	unseen    map[uint64]error // why commands of the running transaction lacked memory, by their keys' hashes
 }
 
 // Handlers returns the handlers of MULTI, EXEC, DISCARD, WATCH and UNWATCH.

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory"
 	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/telemetry/stats"
@@ -211,8 +212,10 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
 	x.w.runHandler(x.frame, x.handlerFor(c))
-	if c.Outcome.Starved || c.Outcome.OverShare != "" {
-		x.noteUnseen(c.Keys)
+	if c.Outcome.Starved {
+		x.noteUnseen(c.Keys, budget.ErrMemory)
+	} else if c.Outcome.OverShare != "" {
+		x.noteUnseen(c.Keys, c.Outcome.OverShare)
 	}
 	if x.w.stats.Auditing() {
 		x.w.stats.Audit(c, s, c.W.Buf[start:])
@@ -226,24 +229,43 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 }
 
 // noteUnseen records the keys of a command that was refused for lack of memory.
-func (x *multiExecutor) noteUnseen(keys []keyspace.Key) {
+func (x *multiExecutor) noteUnseen(keys []keyspace.Key, why error) {
 	if x.unseen == nil {
-		x.unseen = keyspace.Hashes{}
+		x.unseen = map[uint64]error{}
 	}
 	for _, k := range keys {
-		x.unseen[k.Hash] = true
+		x.unseen[k.Hash] = why
 	}
 }
 
-// handlerFor refuses a write that does not fit after all, and one to a key of an earlier command that did not, as DEL
-// after LRANGE or COPY.
 func (x *multiExecutor) handlerFor(c *command.Ctx) command.Handler {
-	isUnseen := func(k keyspace.Key) bool { return x.unseen[k.Hash] }
-	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) && slices.ContainsFunc(c.Keys, isUnseen) ||
-		c.Spec.Any(command.DenyOOM|command.MayAddData) && command.CheckRoom(c, argumentBytes(c.Argv)) != nil {
-		return func(*command.Ctx) error { return budget.ErrMemory }
+	if err := x.checkMemory(c); err != nil {
+		return func(*command.Ctx) error { return err }
 	}
 	return c.Spec.Run
+}
+
+// checkMemory refuses a write that does not fit after all, and one to a key of an earlier command that did not, as DEL
+// after LRANGE or COPY.
+func (x *multiExecutor) checkMemory(c *command.Ctx) error {
+	if x.unseen != nil && !c.Spec.Is(command.ReadOnly) {
+		for _, k := range c.Keys {
+			if why := x.unseen[k.Hash]; why != nil {
+				return why
+			}
+		}
+	}
+	if !c.Spec.Any(command.DenyOOM | command.MayAddData) {
+		return nil
+	}
+	size := argumentBytes(c.Argv)
+	// A write to another database is checked there, by its handler.
+	if c.Spec.Is(command.DenyOOM) && c.Tx.Keyspace().Split() && x.w.targetOf(c.Spec, c.Argv, c.Tx.DB()) == c.Tx.DB() {
+		if err := command.CheckShare(c, size, (*memory.Usage).Tolerates); err != nil {
+			return err
+		}
+	}
+	return command.CheckRoom(c, size)
 }
 
 // hasMalformedConditions reports whether EXEC has arguments that are not valid conditions. Each condition has a key,

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/logs"
 )
 
 // This file applies the limits of users to requests. Package quota has the accounts.
@@ -179,6 +180,13 @@ func (e *Engine) ConfigureUsers() {
 	e.Sessions.Accounts.Configure()
 	e.pruneAccounts()
 	e.Sessions.Each((*session.Session).ApplyLimits)
+	for _, id := range quota.Settings {
+		for user := range e.Config.ByUser(id) {
+			if e.ACL.Get(user) == nil {
+				e.Logf(logs.Warning, "%s names the user %q, who does not exist yet.", id.Name(), user)
+			}
+		}
+	}
 }
 
 func (e *Engine) pruneAccounts() {

@@ -31,10 +31,17 @@ func (u *Usage) Excess() int64 {
 	return max(u.Used-u.MaxMemory-u.Margin(), 0)
 }
 
+// Surplus returns how much a share holds beyond all that its own commands can have it take, as it may after a load.
+func (u *Usage) Surplus() int64 { return max(-u.DataRoom()-u.Margin(), 0) }
+
 // Holds reports whether a share can grow by n bytes in memory and by disk bytes in the tier, without evicting anything.
 // Either may be negative.
 func (u *Usage) Holds(n, disk int64) bool {
-	return u.MaxMemory == 0 || n+disk <= 0 && n <= 0 || disk <= u.Disk && n <= u.Free()+u.Disk-max(disk, 0)
+	free := u.Free()
+	if !u.Evicts() { // the data of a full share lies just above its limit, and may come back
+		free += u.Margin()
+	}
+	return u.MaxMemory == 0 || n+disk <= 0 && n <= 0 || disk <= u.Disk && n <= free+u.Disk-max(disk, 0)
 }
 
 // Takes reports whether a command for which nobody has made room may add n bytes to a share. A cache makes up for them
@@ -70,9 +77,6 @@ func (u *Usage) slack(n int64) int64 {
 	}
 	return min(n, u.Margin())
 }
-
-// HasRoom reports whether n bytes fit into DataRoom.
-func (u *Usage) HasRoom(n int64) bool { return n <= u.DataRoom() }
 
 // Fullness returns how much of its memory and its part of the tier a share has used up, from 0 to 1. cold is what it
 // has in the tier, and fixed the part of Used that cannot go there.

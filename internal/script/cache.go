@@ -151,6 +151,11 @@ func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (s *script, err er
 	if s != nil && (eval || s.loaded.Load()) {
 		return s, nil
 	}
+	if !eval { // nothing else bounds the scripts that stay
+		if err := c.CheckCommon(len(body)); err != nil {
+			return nil, err
+		}
+	}
 	engine := exec.EngineOf(c)
 	if s == nil {
 		if s, err = e.compileFor(c, body); err != nil {

@@ -139,6 +139,7 @@ func (s *Server) buildEngine() {
 		Hooks: exec.Hooks{
 			Active: s.housekeeper.endRest, Reconcile: s.modules.reconcile,
 			Opened: func(x *session.Session) { s.group.Opened(x) },
+			Local:  func(x *session.Session) bool { return s.opt.Config.InGroup() && !member.Public(x) },
 		},
 	})
 	s.replBackground = s.engine.NewBackground()

@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
@@ -21,14 +22,24 @@ type roomJob struct {
 // The shares take turns. It waits only for a reservation, and otherwise leaves the rest to the next command or round.
 func (k *housekeeper) evict() {
 	for jobs := k.addJobs(nil); len(jobs) > 0; {
+		awaitAny(jobs, k.evictor.kick)
 		jobs = slices.DeleteFunc(jobs, k.advance)
-		select {
-		case <-k.evictor.kick:
-			jobs = k.addJobs(jobs)
-		default:
-		}
+		jobs = k.addJobs(jobs)
 	}
 }
+
+// awaitAny returns when one of the jobs can go on, or a share has asked for a job.
+func awaitAny(jobs []*roomJob, kick event.Wakeup) {
+	if slices.ContainsFunc(jobs, (*roomJob).isReady) {
+		return
+	}
+	for _, j := range jobs {
+		defer j.last.Until.Subscribe(kick.Raise).Cancel()
+	}
+	<-kick
+}
+
+func (j *roomJob) isReady() bool { return j.last.Step != memory.Wait || j.last.Until.Fired() }
 
 // addJobs adds a job for each share that has asked for one, and has none.
 func (k *housekeeper) addJobs(jobs []*roomJob) []*roomJob {
@@ -46,19 +57,19 @@ func (k *housekeeper) addJobs(jobs []*roomJob) []*roomJob {
 
 // advance works on j for one time slice, and reports whether it has ended.
 func (k *housekeeper) advance(j *roomJob) (ended bool) {
+	if !j.isReady() {
+		return false
+	}
 	aging, reserved := &k.s.ks.Manager.Aging, j.caller == memory.Reserver
-	if j.last.Awaited == memory.Evict {
-		aging.Refused(&j.age) // slow commands that overlap must not starve the write
-	}
-	if j.last.Step == memory.Wait {
-		j.last.Until.Await()
-	}
 	slice := func(tx *keyspace.Txn) { j.last = j.share.slice(tx, k.sampler, j.caller) }
 	j.expiredOrEvicted = k.do(slice) || j.expiredOrEvicted
 	if j.last.Awaited != memory.Evict {
 		aging.Served(&j.age)
 	}
 	if j.last.Behind || j.last.Step == memory.Wait && reserved {
+		if j.last.Awaited == memory.Evict {
+			aging.Refused(&j.age) // slow commands that overlap must not starve the write
+		}
 		return false
 	}
 	if j.expiredOrEvicted {

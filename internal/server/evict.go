@@ -37,6 +37,7 @@ type evictor struct {
 
 	dividing sync.Mutex // held to change the limits of the shares
 	whole    int64      // the limit that they divide
+	replayed bool       // data may have been replayed since the last call of limitRest
 
 	offloading  *offload.Offloader // nil without a tier
 	compression *compress.Compressor

@@ -29,9 +29,12 @@ type share struct {
 
 	// evictor.dividing guards these.
 	allotted  int64 // the limit of a database by the settings
-	excess    int64 // the least memory.Usage.Excess since the settings or the data were replaced
+	excess    int64 // what it holds of the rest's memory; see limitRest
 	pieceGone bool  // the last call of followPieces has found Share.Piece too high
 }
+
+// unmeasured is the excess of a share whose limit has just been lowered.
+const unmeasured = -1
 
 func shareOf(keys *keyspace.Share) *share { return keys.Owner.(*share) }
 
@@ -102,6 +105,7 @@ func (v *evictor) configure() {
 			}
 			s.wake()
 		}
+		shareOf(keys).warnOfSmallTier()
 	}
 }
 
@@ -109,7 +113,7 @@ func (v *evictor) configure() {
 func (v *evictor) divide(whole int64) (changed []*share) {
 	cfg, ks := v.s.opt.Config, v.s.ks
 	wanted := cfg.DatabaseLimits()
-	limits, fit := memory.Divide(whole, config.LeastDataMemory, wanted.Limits)
+	limits, fit := memory.Divide(whole, config.LeastRestMemory, wanted.Limits)
 	if !fit {
 		v.s.opt.Logf(logs.Warning, "WARNING: database-maxmemory does not fit into the %d MB that this server has for "+
 			"data. Each database gets less, in proportion.", whole>>20)
@@ -132,12 +136,14 @@ func (v *evictor) divide(whole int64) (changed []*share) {
 	v.whole = whole
 	for _, keys := range ks.Shares()[1:] {
 		s := shareOf(keys)
+		if s.allotted == 0 || limits[keys.DB] < s.allotted {
+			s.excess = unmeasured
+		}
 		s.allotted = limits[keys.DB]
 		if keys.Limit.ConfigureShare(v.s.limiter, s.allotted, whole) {
 			changed = append(changed, s)
 		}
 		keys.Limit.Forget()
-		s.excess = memory.Unlimited
 	}
 	defer ks.Rest.Limit.Forget()
 	if v.limitRest() {
@@ -149,20 +155,32 @@ func (v *evictor) divide(whole int64) (changed []*share) {
 
 // limitRest gives the rest what the databases with their own memory leave, and reports whether that has changed. The
 // caller holds dividing.
+//
+// A database may hold too much, after its limit has been lowered or its data replayed. That keeps the rest from
+// growing into the memory, but never takes what the rest already has.
 func (v *evictor) limitRest() (changed bool) {
-	left, replays := v.whole, v.replays()
-	for _, keys := range v.s.ks.Shares()[1:] {
+	own, left, replayed := v.s.ks.Shares()[1:], v.whole, v.replayed
+	v.replayed = v.replays()
+	for _, keys := range own {
+		left -= shareOf(keys).allotted
+	}
+	unused := left - shareOf(v.s.ks.Rest).used()
+	for _, keys := range own {
 		s := shareOf(keys)
-		if s.excess > 0 {
-			u := s.usage()
+		if s.excess == 0 && !replayed {
+			continue
+		}
+		switch u := s.usage(); {
+		case replayed:
+			s.excess = max(min(u.Surplus(), unused), 0)
+		case s.excess == unmeasured:
+			s.excess = max(min(u.Excess(), unused), 0)
+		default:
 			s.excess = min(s.excess, u.Excess())
 		}
-		left -= s.allotted + s.excess
-		if replays { // that obeys no limit, so the excess may grow
-			s.excess = memory.Unlimited
-		}
+		left, unused = left-s.excess, unused-s.excess
 	}
-	left = min(max(left, config.LeastDataMemory), v.whole)
+	left = min(max(left, config.LeastRestMemory), v.whole)
 	return v.s.ks.Rest.Limit.ConfigureShare(v.s.limiter, left, v.whole)
 }
 
@@ -229,6 +247,15 @@ func (s *share) tierLimits() offload.Limits {
 		l.DiskPart = float64(l.MaxMemory) / float64(whole)
 	}
 	return l
+}
+
+// warnOfSmallTier tells of the consequence that nobody expects of a higher maxmemory.
+func (s *share) warnOfSmallTier() {
+	if s.keys.DB >= 0 && s.offloader != nil && s.offloader.Overfull() {
+		s.s.opt.Logf(logs.Warning, "WARNING: database %d holds more than its part of the tier, which is its part of "+
+			"maxmemory. It will evict keys or refuse writes, until you raise its database-maxmemory or tier-max-size.",
+			s.keys.DB)
+	}
 }
 
 func (s *share) warnOfLowLimit() {

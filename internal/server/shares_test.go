@@ -205,11 +205,89 @@ func TestScriptCannotFillTheMemoryOfOthers(t *testing.T) {
 	s.expectUnharmed(s.own, s.rest)
 }
 
+// overdraw has the cache copy its pages in one transaction, and returns the reply to the last copy.
+func (s *teams) overdraw() testkit.Reply {
+	flood(s.cache, 1)
+	commands := [][]string{{"MULTI"}}
+	for i := range 5000 {
+		commands = append(commands, []string{"COPY", fmt.Sprint("page:", i%250), fmt.Sprint("copy:", i)})
+	}
+	replies := s.cache.Pipeline(append(commands, []string{"EXEC"})...)
+	return replies[len(replies)-1].Elems[4999]
+}
+
+func (s *teams) sharedLimit() int { return s.rest.ReadInfo("databases").Int(s.t, "shared_maxmemory") }
+
+func TestTransactionCannotFillTheMemoryOfOthers(t *testing.T) {
+	s := startTeams(t, "noeviction")
+	expectError(t, s.overdraw(), cacheOOM)
+	if used := s.figure(1, "used_memory"); used > 12<<20 {
+		t.Errorf("the transaction has stored %d bytes, want no more than seven margins above the limit", used)
+	}
+}
+
+func TestOverdraftIsNeverTakenFromTheRest(t *testing.T) {
+	s := startTeams(t, "noeviction")
+	s.overdraw()
+	unreachable := fmt.Sprint("REPLICAOF 127.0.0.1 ", testkit.FreePort(t))
+	for _, line := range []string{"CONFIG SET maxmemory-samples 6", unreachable, "REPLICAOF NO ONE"} {
+		s.rest.MustDo(strings.Fields(line)...)
+		if limit := s.sharedLimit(); limit < 12<<20-64<<10 {
+			t.Errorf("after %s the rest may have %d bytes, want 12 MB", line, limit)
+		}
+	}
+}
+
+func TestReplayedSurplusTakesOnlyUnusedMemory(t *testing.T) {
+	s := startTeams(t, "noeviction", "--maxmemory-policy", "allkeys-lru")
+	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
+	source := primary.Dial(t)
+	flood(source, 5)
+	source.MustDo("SELECT", "1")
+	flood(source, 22)
+	s.rest.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
+	testkit.Eventually(t, "all keys", func() bool {
+		return s.figure(1, "keys") == 5500 && s.rest.Info("loading") == "0"
+	})
+	s.rest.MustDo("REPLICAOF", "NO", "ONE")
+	used := s.rest.ReadInfo("databases").Int(t, "shared_used_memory")
+	if limit := s.sharedLimit(); s.figure(0, "keys") != 1250 || limit < used-64<<10 || limit > used+1<<20 {
+		t.Errorf("the rest has %d keys in %d of %d bytes, want 1250 and no room to grow", s.figure(0, "keys"), used, limit)
+	}
+}
+
+func TestWhatBelongsToNoDatabaseIsBoundedByTheRest(t *testing.T) {
+	lines := [][]string{{"SCRIPT", "LOAD", "return '%s'"}}
+	if testkit.HasModule("search") {
+		lines = append(lines, []string{"FT.DICTADD", "words", "%s"})
+	}
+	for _, line := range lines {
+		t.Run(line[0], func(t *testing.T) {
+			s := startTeams(t, "allkeys-lru")
+			refusal := write(s.cache, 300, func(i int) []string {
+				return []string{line[0], line[1], fmt.Sprintf(line[2], fmt.Sprint(i, strings.Repeat("x", 100_000)))}
+			})
+			if !strings.Contains(refusal, "of other databases") {
+				t.Errorf("got %q, want the limit of the rest", refusal)
+			}
+			s.expectUnharmed(s.own)
+		})
+	}
+}
+
+func TestSwapOfAFullDatabaseCanBeUndone(t *testing.T) {
+	s := startTeams(t, "noeviction")
+	flood(s.cache, 5)
+	s.rest.MustDo("SWAPDB", "1", "0")
+	s.rest.MustDo("SWAPDB", "1", "0")
+	s.expectUnharmed(s.rest)
+}
+
 func TestLoweredLimit(t *testing.T) {
 	s := startTeams(t, "noeviction")
 	s.rest.MustDo("CONFIG", "SET", "database-maxmemory", "1 8mb")
 	flood(s.cache, 7)
-	keys, shared := s.figure(1, "keys"), func() int { return s.rest.ReadInfo("databases").Int(t, "shared_maxmemory") }
+	keys, shared := s.figure(1, "keys"), s.sharedLimit
 	s.rest.MustDo("CONFIG", "SET", "database-maxmemory", "1 2mb")
 	expectError(t, s.cache.Do("SET", "k", "v"), cacheOOM)
 	if s.figure(1, "keys") != keys || shared() > 11<<20 {
@@ -298,6 +376,38 @@ func TestIndexCountsForItsDatabase(t *testing.T) {
 	with := s.figure(1, "used_memory")
 	s.cache.MustDo("FT.DROPINDEX", "words")
 	testkit.Eventually(t, "the index to be freed", func() bool { return s.figure(1, "used_memory") < with/2 })
+}
+
+func TestDefinitionsOfIndexesCountForTheirDatabase(t *testing.T) {
+	testkit.NeedModule(t, "search")
+	s := startTeams(t, "noeviction")
+	refusal := write(s.cache, 300, func(i int) []string {
+		line := []string{"FT.CREATE", fmt.Sprint("index", i), "PREFIX", "1", fmt.Sprint("p", i), "SCHEMA"}
+		for field := range 40 {
+			line = append(line, fmt.Sprint("f", field), "TAG")
+		}
+		return line
+	})
+	if refusal != cacheOOM {
+		t.Errorf("got %q, want %q", refusal, cacheOOM)
+	}
+	s.expectUnharmed(s.own, s.rest)
+	s.cache.MustDo("FLUSHDB")
+	testkit.Eventually(t, "the indexes to be freed", func() bool { return s.figure(1, "used_memory") < 1<<10 })
+}
+
+func TestQueryEndsIfItsIndexOutgrowsItsDatabase(t *testing.T) {
+	testkit.NeedModule(t, "search")
+	s := startTeams(t, "noeviction")
+	write(s.cache, 8000, func(i int) []string {
+		var text strings.Builder
+		for word := range 30 {
+			fmt.Fprintf(&text, "w%dx%d ", i, word)
+		}
+		return []string{"HSET", fmt.Sprint("doc:", i), "text", text.String()}
+	})
+	s.cache.MustDo("FT.CREATE", "words", "SCHEMA", "text", "TEXT")
+	expectError(t, s.cache.Do("FT.SEARCH", "words", "w1x1"), "partial data")
 }
 
 func TestReplicaObeysItsLimitsOnceItIsPromoted(t *testing.T) {

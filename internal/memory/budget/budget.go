@@ -57,6 +57,7 @@ type Budget struct {
 
 	standing Standing
 	crowded  bool // memory was refused only because other commands held it
+	overPart bool // see OverPart
 
 	steps    int64 // steps charged so far
 	stepsDue int64 // step count at which Work next checks the limit or the deadline
@@ -189,14 +190,11 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	}
 	if missing := b.used + n - b.held - free; missing > 0 {
 		missing = max(missing, FreeBytes)
-		limit := int64(huge)
-		if lasting {
-			limit = b.dataRoom()
-		}
-		if !b.reserve(missing, limit) {
-			if lasting {
-				b.need = b.used + n
-			}
+		switch {
+		case lasting && !b.reserveData(missing):
+			b.need = b.used + n
+			return b.refuse(ErrMemory)
+		case !lasting && !b.reserve(missing, huge):
 			return b.refuse(ErrMemory)
 		}
 		if tallied {

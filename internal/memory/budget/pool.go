@@ -61,24 +61,32 @@ func (p *Pool) Fits(n int, own *Budget) bool {
 // Held is how many bytes the running commands have reserved.
 func (p *Pool) Held() int64 { return p.held.Load() }
 
-// dataRoom returns how many bytes the running commands may hold together if b adds to the stored data.
-func (b *Budget) dataRoom() int64 {
+// OverPart reports whether it was the limit of StoreIn that has refused memory, and not the server's.
+func (b *Budget) OverPart() bool { return b.overPart }
+
+// reserveData is reserve for bytes that add to the stored data.
+func (b *Budget) reserveData(n int64) bool {
 	if b.part == nil {
 		usage := b.pool.Usage()
-		return usage.DataRoom()
+		return b.reserve(n, usage.DataRoom())
 	}
 	usage := b.part.Usage()
-	return usage.DataRoom() + max(b.pool.Held()-b.part.held.Load(), 0)
+	if !addWithin(&b.part.held, n, usage.DataRoom()) {
+		b.overPart = true
+		return false
+	}
+	defer b.part.held.Add(-n) // from then on, hold has counted them
+	return b.reserve(n, huge)
 }
 
-// reserve adds n to the bytes that commands hold, unless the sum would exceed limit.
-func (p *Pool) reserve(n, limit int64) bool {
+// addWithin adds n to sum, unless that would exceed limit.
+func addWithin(sum *atomic.Int64, n, limit int64) bool {
 	for {
-		held := p.held.Load()
+		held := sum.Load()
 		if held+n > limit {
 			return false
 		}
-		if p.held.CompareAndSwap(held, held+n) {
+		if sum.CompareAndSwap(held, held+n) {
 			return true
 		}
 	}

@@ -52,7 +52,7 @@ func (b *Budget) reserve(n, limit int64) bool {
 	if b.standing == MayWait && !p.queue.Empty() {
 		room = min(room, room/memory.SharedDivisor+p.firstHeld.Load())
 	}
-	if !p.reserve(n, min(limit, room)) {
+	if !addWithin(&p.held, n, min(limit, room)) {
 		b.crowded = fitsAlone
 		return false
 	}

@@ -64,10 +64,9 @@ func startAgain(until event.Event) *command.Wait {
 // Ready must precede the use of the index for a query. If the query depends on documents that are still being indexed,
 // it returns the error that Rerun waits on.
 func (v *View) Ready(root *query.Node) error {
-	memory := v.service.Memory
 	needsScan := v.scan != nil && v.scan.isNeeded(v.Index().Schema(), v.ctx.Argv[2:], root)
 	switch {
-	case needsScan && v.scan.halted(memory) != nil, v.lacksDeferred && v.index.deferred.halted():
+	case needsScan && v.scan.halted(v.index.memory) != nil, v.lacksDeferred && v.index.deferred.halted():
 		v.partial = true
 	case (needsScan || v.lacksDeferred) && !v.request.Resumed:
 		return backfillError{v.index}

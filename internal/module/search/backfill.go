@@ -116,7 +116,7 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	if sc == nil {
 		return false
 	}
-	if sc.halted(s.Memory) != nil {
+	if sc.halted(ix.memory) != nil {
 		s.backfillStopped.Fire() // a query may have begun to wait while memory was briefly available
 		return false
 	}

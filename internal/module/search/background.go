@@ -66,8 +66,8 @@ func (b *background) stop() []*Index {
 // discard marks ix as dropped, and has it freed.
 func (b *background) discard(ix *Index) {
 	ix.dropped.Store(true)
-	b.service.Account(-DefinitionBytes(ix.Schema()))
 	if ix.account != nil {
+		ix.Charge(-DefinitionBytes(ix.Schema()))
 		ix.account.Close()
 	}
 	if ix.backfill.scan.Swap(nil) != nil {

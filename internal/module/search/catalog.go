@@ -147,7 +147,7 @@ func (c *Catalog) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, backf
 
 func (c *Catalog) setSchema(ix *Index, def *schema.Schema) {
 	c.replaceAliases(ix, ix.Schema().Aliases, def.Aliases)
-	c.service.Account(DefinitionBytes(def) - DefinitionBytes(ix.Schema()))
+	ix.Charge(DefinitionBytes(def) - DefinitionBytes(ix.Schema()))
 	ix.Lock()
 	ix.SetSchema(def)
 	ix.Unlock()

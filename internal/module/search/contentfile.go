@@ -208,7 +208,6 @@ func (c *contentFile) read(ix *Index, saved *io.SectionReader) (*index.Index, er
 	broken := s.wrap(content)
 	for !broken.freeSlice() { // the rebuild needs this memory at once
 	}
-	s.Account(-DefinitionBytes(def))
 	return nil, err
 }
 

@@ -89,7 +89,7 @@ func (t *Cursors) admits(size int64) bool {
 // count adds k to the totals, or takes it out with a sign of -1.
 func (t *Cursors) count(k *Cursor, sign int64) {
 	t.bytes += sign * Resident(k.Bytes)
-	t.service.Account(sign * Resident(k.Bytes))
+	k.Index.Charge(sign * Resident(k.Bytes))
 	k.Index.Usage.Cursors.Add(sign)
 }
 

@@ -44,7 +44,7 @@ func (d *deferred) add(key string, needed int64, m Memory) {
 	}
 	d.keys[key] = needed
 	s.deferredBytes.Add(bytes)
-	s.Account(bytes)
+	d.index.Charge(bytes)
 }
 
 func (d *deferred) remove(key []byte) {
@@ -62,7 +62,7 @@ func (d *deferred) forget(key string) {
 	delete(d.keys, key)
 	s, bytes := d.index.service, deferredBytes(key)
 	s.deferredBytes.Add(-bytes)
-	s.Account(-bytes)
+	d.index.Charge(-bytes)
 }
 
 // clear forgets all keys, and reports whether any were missing.

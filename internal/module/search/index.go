@@ -24,7 +24,7 @@ type Index struct {
 	Usage Usage
 
 	service   *Service
-	account   *keyspace.Account // pays for the content; nil for content that only waits to be freed
+	account   *keyspace.Account // pays for all of it; nil for content that only waits to be freed
 	db        int
 	listing   Listing
 	dropped   atomic.Bool
@@ -40,6 +40,7 @@ func (s *Service) newIndex(db int, def *schema.Schema) *Index {
 	account := s.Keyspace.OpenAccount(db)
 	ix := s.wrap(s.newContent(def, account))
 	ix.db, ix.account = db, account
+	ix.Charge(DefinitionBytes(def)) // released when the index is discarded
 	ix.Usage.use(clock.Millis(s.Clock))
 	return ix
 }
@@ -65,7 +66,6 @@ func (s *Service) newContent(def *schema.Schema, account *keyspace.Account) *ind
 	if !s.Config.Bool(SettingIndexing) {
 		content.Health.Disable(errIndexingOff)
 	}
-	s.Account(DefinitionBytes(def)) // released when the index is discarded
 	return content
 }
 
@@ -73,6 +73,9 @@ func (s *Service) newContent(def *schema.Schema, account *keyspace.Account) *ind
 func enabled(indexes []*Index) []*Index {
 	return slices.DeleteFunc(slices.Clone(indexes), func(ix *Index) bool { return ix.Health.Disabled() })
 }
+
+// Charge counts more resident bytes beside the content in the database of ix. Any goroutine may call it.
+func (ix *Index) Charge(bytes int64) { ix.account.Add(bytes) }
 
 // DB returns the database of ix. The caller holds a worker lock.
 func (ix *Index) DB() int { return ix.db }
@@ -101,7 +104,7 @@ func (ix *Index) Progress() float64 {
 
 // Halted reports whether ix lacks documents until there is more memory, and names the key of one.
 func (ix *Index) Halted() (key string, halted bool) {
-	if why := ix.backfill.scan.Load().halted(ix.service.Memory); why != nil {
+	if why := ix.backfill.scan.Load().halted(ix.memory); why != nil {
 		return why.key, true
 	}
 	if example := ix.deferred.example.Load(); example != nil {

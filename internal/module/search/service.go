@@ -45,8 +45,8 @@ type Options struct {
 	Memory func() Memory
 	// FitsLoad is memory.Limiter.FitsLoad. nil stands for a server without a limit.
 	FitsLoad func(size int64) bool
-	// Account is told, on any goroutine, by how many resident bytes the definitions, dictionaries and cursors have
-	// grown or shrunk. It may be nil.
+	// Account is told, on any goroutine, by how many resident bytes the dictionaries have grown or shrunk. It may be
+	// nil.
 	Account func(bytes int64)
 	// ShareSettings replicates setting changes to the quorum group; see module.Env.ShareSettings. It may be nil outside
 	// of a quorum group.

@@ -178,6 +178,9 @@ func (s *Share) BatchSize() int64 { return s.measure().batchSize() }
 // memory use exceeds maxmemory by more than that. Evicting a cold key raises the result.
 func (s *Share) Available() int64 { return s.measure().available() }
 
+// Overfull reports whether s holds more than its part of the tier.
+func (s *Share) Overfull() bool { return s.measure().diskFree < 0 }
+
 // SparedBytes returns the value for keyspace.Evictor.SparedBytes, or 0 if s is nil.
 func (s *Share) SparedBytes() int64 {
 	if s == nil || s.tier.Settings().Always {

@@ -8,6 +8,28 @@ import (
 	"sigrun/internal/testkit"
 )
 
+// TestFullDatabaseCausesNoElection covers the refusals in the middle of a transaction or script.
+func TestFullDatabaseCausesNoElection(t *testing.T) {
+	g := startThree(t, "maxmemory 256mb", "database-maxmemory 1 2mb")
+	leader := g.Leader()
+	term := leader.Field("quorum_term")
+	c := leader.Public.Dial()
+	c.MustDo("SELECT", "1")
+	expectOwnLimit := func(reply testkit.Reply) {
+		t.Helper()
+		if !strings.Contains(reply.String(), "of database 1") || leader.Field("quorum_term") != term {
+			t.Fatalf("got %s in term %s, want the database's limit in term %s", reply, leader.Field("quorum_term"), term)
+		}
+	}
+	for _, line := range []string{"MULTI", "SET a 1", "SETBIT k 800000000 1", "EXPIRE k 100"} {
+		c.MustDo(strings.Fields(line)...)
+	}
+	expectOwnLimit(c.Do("EXEC"))
+	if testkit.HasModule("bloom") {
+		expectOwnLimit(c.Do("EVAL", "for i = 1, 1000 do redis.call('BF.RESERVE', 'b' .. i, 0.01, 50000) end", "0"))
+	}
+}
+
 // TestDatabaseLimitsOutlastTheLeader checks that a group shares the limits, and that whoever leads applies them.
 func TestDatabaseLimitsOutlastTheLeader(t *testing.T) {
 	g := startThree(t, "maxmemory 50mb", "maxmemory-policy volatile-lru", "value-compression no")

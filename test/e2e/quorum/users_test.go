@@ -48,3 +48,13 @@ func TestUserLimitsSpanTheMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalPortHasRoomOnAFullServer(t *testing.T) {
+	leader := startThree(t, "maxclients 8").Leader()
+	for n := 0; !leader.Public.Dial().Do("PING").IsError(); n++ {
+		if n > 8 {
+			t.Fatal("got more than maxclients connections, want a refusal")
+		}
+	}
+	leader.Dial().MustDo("CLIENT", "KILL", "TYPE", "normal")
+}

@@ -50,7 +50,15 @@ func beCareless(c *client) {
 			commands = append(commands, command("SETRANGE", c.key("huge"), 100<<20, "x"))
 		case 2:
 			commands = append(commands, command("EVAL", loop, 1, c.key(), testkit.Noise(next, 2000)))
-		case 3, 4, 5:
+		case 3:
+			commands = append(commands, command("MULTI"))
+			set()
+			for i := range 2000 {
+				commands = append(commands, command("COPY", c.key(next%20_000), c.key(i), "REPLACE"))
+			}
+			commands = append(commands, command("SETBIT", c.key("huge"), 800<<20, 1), command("DEL", c.key("huge")))
+			commands = append(commands, command("EXEC"))
+		case 4, 5, 6:
 			unlink := command("UNLINK")
 			for range 1000 {
 				unlink = append(unlink, c.key(c.random.Uint64n(uint64(min(max(next, 2000), 20_000)))))
@@ -66,7 +74,8 @@ func beCareless(c *client) {
 		replies, _ := c.attempt(commands...)
 		for i, reply := range replies {
 			isOwnLimit := reply.Cause() == "OOM" && strings.Contains(reply.Text, "database 1")
-			c.expect(!reply.IsError() || isOwnLimit || c.isRefusal(reply) || commands[i][0] == "EVAL",
+			isBatch := commands[0][0] == "EVAL" || commands[0][0] == "MULTI"
+			c.expect(!reply.IsError() || isOwnLimit || c.isRefusal(reply) || isBatch,
 				"got %s for %s, want no error but its own limit", reply, commands[i][0])
 		}
 	}

@@ -15,7 +15,11 @@ func (f indexCommands) dictAdd(c *command.Ctx) error {
 		return errNoDictionaryAccess
 	}
 	dictionaries, words := &f.svc.Dictionaries, c.Argv[2:]
-	if !c.Budget().Keep(dictionaries.Named(c.Arg(1)).Growth(words)) {
+	growth := dictionaries.Named(c.Arg(1)).Growth(words)
+	if err := c.CheckCommon(growth); err != nil {
+		return err
+	}
+	if !c.Budget().Keep(growth) {
 		return c.Budget().Err()
 	}
 	dict := dictionaries.Open(c.Tx, string(c.Arg(1)))

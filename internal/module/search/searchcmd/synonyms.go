@@ -29,7 +29,7 @@ func (f indexCommands) synUpdate(c *command.Ctx) error {
 	for _, word := range words {
 		def.AddSynonym(group, string(word))
 	}
-	f.svc.Account(search.DefinitionBytes(def) - before)
+	ix.Charge(search.DefinitionBytes(def) - before)
 	return propagate(c, "FT.SYNUPDATE", c.Argv[1:]...)
 }
 

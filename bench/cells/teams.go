@@ -1,0 +1,138 @@
+package cells
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"sigrun/bench/rig"
+	"sigrun/bench/traffic"
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+var teamCells = []Cell{
+	{"teams-p99", "teams", "× alone", low, Flat(2), Flat(1.3), queueBesideFlood,
+		"p99 of a queue beside a cache's flood that is limited to half a core ÷ alone (peer: has no limit)"},
+	{"teams-many", "teams", "× 10 teams", low, Flat(1.1), Flat(1), manyTeams,
+		"CPU of SET and GET with 1,000 limited databases and users ÷ with 10, at the same connections and keys"},
+}
+
+// addTeams gives so many teams a user each. Team i is to use database i+1.
+func addTeams(s *server, teams int) {
+	for i := range teams {
+		s.Run("ACL SETUSER team%d on >secret ~* +@all", i)
+	}
+}
+
+// limitTeams gives the teams all limits, of which they can reach only that on memory.
+func limitTeams(s *server, teams int, memory int64) {
+	set := func(setting string, value any, name func(team int) any) {
+		var pairs strings.Builder
+		for i := range teams {
+			fmt.Fprintf(&pairs, "%v %v ", name(i), value)
+		}
+		s.Do("CONFIG", "SET", setting, pairs.String())
+	}
+	database, user := func(i int) any { return i + 1 }, func(i int) any { return fmt.Sprint("team", i) }
+	set("database-maxmemory", memory, database)
+	set("database-maxmemory-policy", "allkeys-lru", database)
+	set("user-maxclients", 5000, user)
+	set("user-max-commands-per-second", 100_000_000, user)
+	set("user-max-bytes-per-second", "100gb", user)
+	set("user-max-bulk-len", "1mb", user)
+}
+
+// asTeams returns a dialer whose connections belong to the teams in turn.
+func asTeams(s *server, teams int) traffic.Dialer {
+	var next atomic.Int64
+	return func(addr string) (net.Conn, error) {
+		team := int(next.Add(1)-1) % teams
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			return nil, err
+		}
+		c := testkit.NewClient(s.T(), conn)
+		c.MustDo("AUTH", fmt.Sprint("team", team), "secret")
+		c.MustDo("SELECT", strconv.Itoa(team+1))
+		return conn, conn.SetDeadline(time.Time{})
+	}
+}
+
+// queueBesideFlood measures what a cache that writes as fast as it may does to the latency of a queue.
+func queueBesideFlood(r *rig.Rig) rig.Outcome {
+	const queueRate, requests, cacheMemory = 2000, 20_000, 64 << 20
+	var notes [2]string
+	out := rig.Sample(r.Rounds, func(who int) float64 {
+		s := r.Start(r.Kind(who), "maxmemory 80mb", "maxmemory-policy volatile-lru")
+		defer rig.Stop(s)
+		addTeams(s, 1)
+		flood := traffic.ClosedLoop{
+			Args: strings.Fields("SET page:######## " + fragmentText[:200] + " EX 600"), Conns: speedConns, Pipeline: 16,
+			Total: r.Scaled(1_000_000), Numbers: traffic.Random(100_000_000), Dial: asTeams(s, 1),
+		}
+		if who == ours {
+			limitTeams(s, 1, cacheMemory)
+		}
+		flood.SendTo(s)
+		if who == ours {
+			limitToHalfACore(s, flood)
+		}
+		queue := func() (p99, cores float64) {
+			push, pop := traffic.Timed("LPUSH jobs ######", &traffic.Counting{}), traffic.Timed("RPOP jobs", nil)
+			load := r.Cores.OpenLoop(s, queueRate, push, pop)
+			defer load.Close()
+			began, before := time.Now(), rig.CPUNanos(s)
+			harness.Must(load.Run(r.Scaled(requests), func() bool { return false }))
+			push.Times.Merge(pop.Times)
+			return float64(push.Times.ValueAtQuantile(99)), float64(rig.CPUNanos(s)-before) / float64(time.Since(began))
+		}
+		alone, idle := queue()
+		var done atomic.Bool
+		flood.Total, flood.Done = 1<<40, done.Load
+		flooding := rig.InBackground(func() { flood.SendTo(s) })
+		beside, busy := queue()
+		done.Store(true)
+		flooding.Wait()
+		notes[who] = fmt.Sprintf("%.0f ÷ %.0f µs at %.2f cores more", beside, alone, busy-idle)
+		return beside / alone
+	}).Medians()
+	out.Note = "last round: " + notes[peer] + ", " + notes[ours]
+	return out
+}
+
+// limitToHalfACore finds the rate in steps, because a command that has to wait costs more than one that does not.
+func limitToHalfACore(s *server, flood traffic.ClosedLoop) {
+	flood.Total /= 4
+	for range 4 {
+		micros, _ := cpuPerOp(s, flood)
+		s.Do("CONFIG", "SET", "user-max-commands-per-second", fmt.Sprint("team0 ", max(int(0.5e6/micros), 1)))
+	}
+}
+
+// manyTeams measures whether a command costs more when the same work is spread over more teams.
+func manyTeams(r *rig.Rig) rig.Outcome {
+	const conns, keys, memory = 1000, 1_000_000, 2 << 30
+	teams := [2]int{10, 1000}
+	micros := rig.Alternate(r.Rounds, func(which int) float64 {
+		n := teams[which]
+		s := r.Start(r.Kind(ours), "databases 1001")
+		defer rig.Stop(s)
+		addTeams(s, n)
+		limitTeams(s, n, int64(memory/n))
+		load := traffic.ClosedLoop{
+			Args: strings.Fields("SET key:###### " + sessionText + " ; GET key:######"), Conns: conns, Pipeline: 16,
+			Total: r.Scaled(6 * keys), Numbers: traffic.Random(int64(keys / n)), Dial: asTeams(s, n),
+		}
+		load.SendTo(s)
+		cost, _ := cpuPerOp(s, load)
+		return cost
+	})
+	few, many := slices.Min(micros[0]), slices.Min(micros[1])
+	note := fmt.Sprintf("%s, %s µs", rig.Number(few), rig.Number(many))
+	return rig.Outcome{Peer: rig.None, Ours: many / few, Note: note}
+}
