@@ -160,7 +160,8 @@ func (c *Compressor) Rescue() { c.rescuing.Store(true) }
 // Enabled reports whether values may be compressed when memory is short.
 func (c *Compressor) Enabled() bool {
 	if c.mode() == config.CompressAuto {
-		return c.limited.Load() && memory.WorthCompressing(c.opt.Keyspace.Used())
+		// By their present size, the first gains would turn compression off again.
+		return c.limited.Load() && memory.WorthCompressing(c.opt.Keyspace.Used()+max(c.codec.Stats.Saved(), 0))
 	}
 	return c.mode() == config.CompressIdle || c.rescuing.Load()
 }
