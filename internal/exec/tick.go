@@ -61,6 +61,7 @@ func (w *worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.output.startBudget()
 	w.tx.Usage.OpenBudget()
 	w.admission.BeginTick()
+	w.users.beginTick(ready)
 }
 
 // unusual are the states in which a request needs processUnusual.

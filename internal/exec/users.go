@@ -2,11 +2,14 @@ package exec
 
 import (
 	"slices"
+	"time"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/quota"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/logs"
 )
@@ -30,6 +33,29 @@ type userLimits struct {
 	lane      *quota.Lane
 	allowance quota.Cost
 	offset    quota.Cost // what spent adds to the session's counters
+	turnEnd   clock.Mono // 0 unless the session has waited for the allowance
+
+	slows     bool // a request has had to wait for a rate
+	postponed bool // the last tick has left out the turns
+}
+
+// hasTurn reports whether s comes back from a wait for its rate.
+func hasTurn(s *session.Session) bool {
+	return s.Is(session.Retrying) && s.Wait.Reason == command.ForRate
+}
+
+// beginTick postpones the turns of slowed users by one tick, if others are ready. These may have waited for one turn
+// already, and their replies would leave only after the next.
+func (u *userLimits) beginTick(ready []*netio.Conn) {
+	isOther := func(c *netio.Conn) bool { return !hasTurn(session.Of(c)) }
+	postpones := u.slows && !u.postponed && slices.ContainsFunc(ready, isOther)
+	u.postponed = false
+	for i := 0; postpones && i < len(ready); i++ {
+		if !isOther(ready[i]) {
+			session.Of(ready[i]).Set(session.Yielded, true)
+			u.postponed = true
+		}
+	}
 }
 
 // admit decides about the request r of a session that is a Newcomer or Limited. spec is nil for an unknown command. It
@@ -43,7 +69,7 @@ func (u *userLimits) admit(r *request, spec *command.Spec, argv [][]byte) error 
 	if s.Is(session.Newcomer) && !s.Join(spared) && !spared {
 		return errUserClients
 	}
-	waited := s.Is(session.Retrying) && s.Wait.Reason == command.ForRate
+	waited := hasTurn(s)
 	if waited {
 		u.w.endRetry(s) // this wakes the next in the queue, which must not depend on how long the request takes
 	}
@@ -51,7 +77,8 @@ func (u *userLimits) admit(r *request, spec *command.Spec, argv [][]byte) error 
 		return nil
 	}
 	if s.Account.Rated {
-		if (u.session == nil || !u.spent().Within(u.allowance)) && !u.begin(s, waited) {
+		if !u.mayGoOn() && !u.begin(s, waited) {
+			u.slows = true
 			turn, end := s.Account.Lane.Wait()
 			return &command.Wait{Reason: command.ForRate, Until: turn, Ended: end}
 		}
@@ -70,6 +97,14 @@ func (u *userLimits) mayRun(s *session.Session, spec *command.Spec, argv [][]byt
 		spec.ArityOK(len(argv)) && u.w.acl.check(s.User(), spec, argv, s.DB).Reason == acl.Granted
 }
 
+// turnTime bounds the turn of a slowed user, whatever its commands cost. It is about one round trip of a neighbour.
+const turnTime = 50 * time.Microsecond
+
+// mayGoOn reports whether a session is being measured, and has something left of its allowance.
+func (u *userLimits) mayGoOn() bool {
+	return u.session != nil && u.spent().Within(u.allowance) && (u.turnEnd == 0 || u.w.engine.Clock.Mono() < u.turnEnd)
+}
+
 // begin gets an allowance for s, and reports whether s may go on. A request that has waited for something else may
 // even without an allowance, because it would lose its place or its values.
 func (u *userLimits) begin(s *session.Session, waited bool) (ok bool) {
@@ -78,6 +113,10 @@ func (u *userLimits) begin(s *session.Session, waited bool) (ok bool) {
 	ok = ok || s.Is(session.Retrying)
 	if ok {
 		u.session, u.lane, u.offset = s, s.Account.Lane, quota.Cost{}
+		u.turnEnd = 0
+		if waited {
+			u.turnEnd = u.w.engine.Clock.Mono().Add(turnTime)
+		}
 		before := u.spent()
 		u.offset = quota.Cost{Commands: -before.Commands, Bytes: -before.Bytes}
 	}

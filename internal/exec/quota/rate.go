@@ -31,7 +31,7 @@ const (
 	longestSleep = 365 * 24 * time.Hour
 )
 
-// longestTurn bounds the allowance of one turn, and so the time for which it holds up the neighbours.
+// longestTurn bounds the allowance of one turn. The caller bounds its time.
 var longestTurn = Cost{Commands: 64, Bytes: 32 << 10}
 
 // Cost is what rates limit.
