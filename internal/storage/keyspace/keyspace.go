@@ -174,6 +174,7 @@ func New(o Options) (*Keyspace, error) {
 	for i := range 1 << ks.partitionBits {
 		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), none: ks.newTable(ks.accounts.none)}
 		part.tables = make([]*table, min(o.Databases, preallocatedDBs))
+		part.direct = make([]atomic.Pointer[table], min(o.Databases, directDBs))
 		part.sizes = newSizes(len(part.tables))
 		part.heap.ShareSlabs()
 		part.use(ks.accounts.none)

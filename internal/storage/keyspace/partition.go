@@ -24,9 +24,10 @@ const MaxPartitions = locking.MaxPartitions
 type partition struct {
 	mu      *thread.Mutex // see locking.Manager.PartitionMutex
 	heap    *offheap.Heap
-	tables  []*table     // of the first databases; see tables.go
-	far     dbMap[table] // of the others
-	none    *table       // stands in for the tables that do not exist, and is always empty
+	tables  []*table                // of the first databases; see tables.go
+	far     dbMap[table]            // of the others
+	direct  []atomic.Pointer[table] // a copy of far below directDBs, with nil or none where that has no table
+	none    *table                  // stands in for the tables that do not exist, and is always empty
 	watched watch.Table
 	frozen  map[unsafe.Pointer]*frozen // values that a snapshot saves in slices, keyed by structureOf
 	index   int                        // position in Keyspace.partitions; never changes

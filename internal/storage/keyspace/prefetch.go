@@ -19,7 +19,7 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 // caller holds its worker lock, has no partition locked, and should have prefetched the record of k already.
 func (f Prefetcher) Value(db int, k Key) TableHint {
 	part := f.ks.partitionOf(k.Hash)
-	if db >= preallocatedDBs || !part.mu.TryLock() {
+	if db >= directDBs || !part.mu.TryLock() {
 		return TableHint{}
 	}
 	defer part.mu.Unlock()
@@ -46,7 +46,7 @@ func (t TableHint) Element(hash uint64) (p Hint) {
 
 // prefetchValue starts loading the first block of k's value, and returns the value's table if it has one.
 func (part *partition) prefetchValue(db int, k Key) *dict.Dict {
-	o, ok := part.lookup(part.tables[db], k)
+	o, ok := part.lookup(part.tableOf(db), k)
 	if !ok || o.IsString() || o.Rec.HasStub() {
 		return nil
 	}
@@ -71,14 +71,14 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	if part.marks != nil {
 		offheap.Prefetch(unsafe.Pointer(recency{marks: part.marks}.mark(hash)))
 	}
-	b, tag := part.tables[db].d.For(hash).Prefetch(part.heap, hash)
+	b, tag := part.tableOf(db).d.For(hash).Prefetch(part.heap, hash)
 	return Hint{at: b, tag: tag}
 }
 
 // mayRead reports whether a worker lock is enough to read the tables of database db. A slow global transaction that has
 // resumed the loops may be replacing them.
 func (f Prefetcher) mayRead(db int) bool {
-	return db < preallocatedDBs && !f.ks.AreLoopsResumed()
+	return db < directDBs && !f.ks.AreLoopsResumed()
 }
 
 // Prefetch starts loading the bucket for hash into the CPU cache, in the database of s that t has selected.
@@ -138,7 +138,7 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 		if r.d != nil {
 			r.d.PrefetchDirectory(part.heap, r.hash) // any heap will do, because all share one address space
 		}
-		r.d, r.hash = part.tables[db].d.For(keys[i].Hash), keys[i].Hash
+		r.d, r.hash = part.tableOf(db).d.For(keys[i].Hash), keys[i].Hash
 		offheap.Prefetch(unsafe.Pointer(r.d))
 	}
 }

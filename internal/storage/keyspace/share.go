@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -96,8 +97,9 @@ func (s *Share) take(a *Account) {
 
 // shares is all Shares of a keyspace. It is replaced, and never changed.
 type shares struct {
-	all []*Share
-	own map[int]*Share
+	all    []*Share
+	own    map[int]*Share
+	direct []*Share // by database, up to the last one in own that is below directDBs
 }
 
 // Shares returns the Rest, and then the others by their databases. The caller must not change the slice.
@@ -111,19 +113,18 @@ func (ks *Keyspace) Split() bool { return len(ks.ownShares()) > 0 }
 
 // ShareOf returns the Share of a database.
 func (ks *Keyspace) ShareOf(db int) *Share {
-	if s := ks.ownShares()[db]; s != nil {
-		return s
+	all := ks.shares.Load()
+	switch {
+	case uint(db) < uint(len(all.direct)):
+		return all.direct[db]
+	case db < directDBs:
+		return ks.Rest
 	}
-	return ks.Rest
+	return cmp.Or(all.own[db], ks.Rest)
 }
 
 // Share returns the Share of the selected database.
-func (t *Txn) Share() *Share {
-	if db := t.number(); db < preallocatedDBs { // saves the lookup in a map
-		return t.ks.accounts.near[db].Load().Share()
-	}
-	return t.ks.ShareOf(t.number())
-}
+func (t *Txn) Share() *Share { return t.ks.ShareOf(t.number()) }
 
 // shareOfHeap returns the Share that h charges now.
 func (ks *Keyspace) shareOfHeap(h *offheap.Heap) *Share {
@@ -156,11 +157,14 @@ func (ks *Keyspace) SetShares(policies map[int]eviction.Policy, setUp func(*Shar
 		}
 		own[db].policy.Store(uint32(p))
 	}
-	all := []*Share{ks.Rest}
+	next := &shares{all: []*Share{ks.Rest}, own: own}
 	for _, db := range slices.Sorted(maps.Keys(own)) {
-		all = append(all, own[db])
+		next.all = append(next.all, own[db])
+		for db < directDBs && len(next.direct) <= db {
+			next.direct = append(next.direct, cmp.Or(own[len(next.direct)], ks.Rest))
+		}
 	}
-	ks.shares.Store(&shares{all, own})
+	ks.shares.Store(next)
 	ks.regroup()
 }
 

@@ -11,14 +11,18 @@ import (
 )
 
 // There may be billions of databases, most of them never used. The first few have a table in each partition from the
-// start, which can be prefetched without a lock. Any other is a far database. It has a table only in the partitions in
-// which it has keys, and that table counts as data. Elsewhere, readers get the partition's table none.
+// start. Any other is a far database. It has a table only in the partitions in which it has keys, and that table counts
+// as data. Elsewhere, readers get the partition's table none.
 //
 // Work that goes through all tables of a partition names each by an ID. That is the number of its database, or the ID
 // of its column if it is staged.
 
 // preallocatedDBs is the number of the first far database.
 const preallocatedDBs = 64
+
+// directDBs is how many databases are found by their numbers, without a search, and so can be prefetched without
+// a lock. That takes a word in each partition.
+const directDBs = 2048
 
 // tableOverhead is about how many bytes a table takes in partition.far, Share.populated, KeyCounts and a Snapshot.
 const tableOverhead = 384
@@ -65,7 +69,22 @@ func (part *partition) tableOf(db int) *table {
 	if db < len(part.tables) {
 		return part.tables[db]
 	}
+	if db < len(part.direct) {
+		return cmp.Or(part.direct[db].Load(), part.none)
+	}
 	return cmp.Or(part.far.get(db), part.none)
+}
+
+// setFar makes tb, which may be none, the table of a far database.
+func (part *partition) setFar(db int, tb *table) {
+	if tb == part.none {
+		part.far.delete(db)
+	} else {
+		part.far.set(db, tb)
+	}
+	if db < len(part.direct) {
+		part.direct[db].Store(tb)
+	}
 }
 
 // selected is the partition's table of t's database, which may be none.
@@ -89,7 +108,7 @@ func (t *Txn) addTable(part *partition) *table {
 	if t.db == stagedDB {
 		tb.column, t.staged.tables[part.index] = t.staged, tb
 	} else {
-		part.far.set(t.db, tb)
+		part.setFar(t.db, tb)
 		part.enter(tb, t.db)
 	}
 	return tb
@@ -130,14 +149,11 @@ func (ks *Keyspace) place(part *partition, db int, tb *table) {
 		ks.drain(part, tb, 0, math.MaxInt)
 		tb = part.none
 	}
-	switch {
-	case !isFar:
+	if isFar {
+		part.setFar(db, tb)
+	} else {
 		part.tables[db] = tb
 		part.settle(db)
-	case tb == part.none:
-		part.far.delete(db)
-	default:
-		part.far.set(db, tb)
 	}
 	if tb != part.none {
 		ks.count(tb, isFar)
