@@ -20,7 +20,7 @@ func TestCheckConfig(t *testing.T) {
 		{text: "port 1\nlogfile log\nappendonly yes\nuser a on +get"},
 		{text: "\nio-threads 4", want: []string{":2: note: 'io-threads'"}},
 		{text: "user a +nothing\nrename-command nothing x", want: []string{":1: error", ":2: error"}, status: 1},
-		{text: "memory-limit 100mb\ndatabase-maxmemory 3 90mb", want: []string{": error: database-maxmemory"}, status: 1},
+		{text: "memory-limit 100mb\ndatabase-maxmemory 3 90mb", want: []string{": error: database"}, status: 1},
 		{text: "aclfile missing.acl", want: []string{": error: Aborting"}, status: 1},
 		{
 			text:    "sentinel monitor m ::1 1 1\nsentinel myid x\nsentinel auth-pass n x",

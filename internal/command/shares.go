@@ -41,8 +41,8 @@ func CheckShare(c *Ctx, size int, rule func(*memory.Usage, int64) bool) error {
 	return checkIn(c, c.Tx.Share(), size, rule)
 }
 
-// CheckCommon is CheckShare for what belongs to no database, such as a loaded script. That counts in the rest, whichever
-// database is selected.
+// CheckCommon is CheckShare for what belongs to no database, such as a loaded script. That counts in the rest,
+// whichever database is selected.
 func (c *Ctx) CheckCommon(size int) error {
 	return checkIn(c, c.Tx.Keyspace().Rest, size, (*memory.Usage).Takes)
 }

@@ -170,7 +170,8 @@ func (v *evictor) limitRest() (changed bool) {
 		if s.excess == 0 && !replayed {
 			continue
 		}
-		switch u := s.usage(); {
+		u := s.usage()
+		switch {
 		case replayed:
 			s.excess = max(min(u.Surplus(), unused), 0)
 		case s.excess == unmeasured:

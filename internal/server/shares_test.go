@@ -251,8 +251,9 @@ func TestReplayedSurplusTakesOnlyUnusedMemory(t *testing.T) {
 	})
 	s.rest.MustDo("REPLICAOF", "NO", "ONE")
 	used := s.rest.ReadInfo("databases").Int(t, "shared_used_memory")
-	if limit := s.sharedLimit(); s.figure(0, "keys") != 1250 || limit < used-64<<10 || limit > used+1<<20 {
-		t.Errorf("the rest has %d keys in %d of %d bytes, want 1250 and no room to grow", s.figure(0, "keys"), used, limit)
+	keys, limit := s.figure(0, "keys"), s.sharedLimit()
+	if keys != 1250 || limit < used-64<<10 || limit > used+1<<20 {
+		t.Errorf("the rest has %d keys in %d of %d bytes, want 1250 and no room to grow", keys, used, limit)
 	}
 }
 

@@ -17,8 +17,8 @@ func TestFullDatabaseCausesNoElection(t *testing.T) {
 	c.MustDo("SELECT", "1")
 	expectOwnLimit := func(reply testkit.Reply) {
 		t.Helper()
-		if !strings.Contains(reply.String(), "of database 1") || leader.Field("quorum_term") != term {
-			t.Fatalf("got %s in term %s, want the database's limit in term %s", reply, leader.Field("quorum_term"), term)
+		if now := leader.Field("quorum_term"); !strings.Contains(reply.String(), "of database 1") || now != term {
+			t.Fatalf("got %s in term %s, want the database's limit in term %s", reply, now, term)
 		}
 	}
 	for _, line := range []string{"MULTI", "SET a 1", "SETBIT k 800000000 1", "EXPIRE k 100"} {

@@ -25,7 +25,7 @@ func (s Selection) Pool(addr string, info client.Info) Pool {
 	p := Pool{
 		Name: addr, Setting: "maxmemory", Policy: info["maxmemory_policy"],
 		Limit: info.Int("maxmemory"), Tier: info.TierCapacity(),
-		Used:    info.Int("used_memory") - info.Int("mem_not_counted_for_evict") + info.ColdBytes(),
+		Used:     info.Int("used_memory") - info.Int("mem_not_counted_for_evict") + info.ColdBytes(),
 		IsShared: !s.IsAll(),
 	}
 	if !s.OneDB {
