@@ -129,6 +129,7 @@ var All = slices.Concat(
 	compressionCells,
 	fullCacheCells,
 	limitCells,
+	teamCells,
 	tierCells,
 	breadthCells,
 	retrievalCells("text", retrieval.Text, textComparisons),

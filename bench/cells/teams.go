@@ -3,12 +3,14 @@ package cells
 import (
 	"fmt"
 	"net"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"sigrun/bench/openloop"
 	"sigrun/bench/rig"
 	"sigrun/bench/traffic"
 	"sigrun/internal/testkit"
@@ -65,39 +67,22 @@ func asTeams(s *server, teams int) traffic.Dialer {
 
 // queueBesideFlood measures what a cache that writes as fast as it may does to the latency of a queue.
 func queueBesideFlood(r *rig.Rig) rig.Outcome {
-	const queueRate, requests, cacheMemory = 2000, 20_000, 64 << 20
 	var notes [2]string
 	out := rig.Sample(r.Rounds, func(who int) float64 {
 		s := r.Start(r.Kind(who), "maxmemory 80mb", "maxmemory-policy volatile-lru")
 		defer rig.Stop(s)
 		addTeams(s, 1)
-		flood := traffic.ClosedLoop{
-			Args: strings.Fields("SET page:######## " + fragmentText[:200] + " EX 600"), Conns: speedConns, Pipeline: 16,
-			Total: r.Scaled(1_000_000), Numbers: traffic.Random(100_000_000), Dial: asTeams(s, 1),
-		}
 		if who == ours {
-			limitTeams(s, 1, cacheMemory)
+			limitTeams(s, 1, 64<<20)
 		}
-		flood.SendTo(s)
+		alone, idle := timeQueue(s, r.Options)
+		defer startFlood(s, toolsOf(r, "benchmark")[ours])()
+		isFull := func() bool { return s.Number("evicted_keys") > 0 }
+		rig.PollUntil(10*time.Millisecond, time.Minute, "a full cache", isFull)
 		if who == ours {
-			limitToHalfACore(s, flood)
+			limitToHalfACore(s, r.Options)
 		}
-		queue := func() (p99, cores float64) {
-			push, pop := traffic.Timed("LPUSH jobs ######", &traffic.Counting{}), traffic.Timed("RPOP jobs", nil)
-			load := r.Cores.OpenLoop(s, queueRate, push, pop)
-			defer load.Close()
-			began, before := time.Now(), rig.CPUNanos(s)
-			harness.Must(load.Run(r.Scaled(requests), func() bool { return false }))
-			push.Times.Merge(pop.Times)
-			return float64(push.Times.ValueAtQuantile(99)), float64(rig.CPUNanos(s)-before) / float64(time.Since(began))
-		}
-		alone, idle := queue()
-		var done atomic.Bool
-		flood.Total, flood.Done = 1<<40, done.Load
-		flooding := rig.InBackground(func() { flood.SendTo(s) })
-		beside, busy := queue()
-		done.Store(true)
-		flooding.Wait()
+		beside, busy := timeQueue(s, r.Options)
 		notes[who] = fmt.Sprintf("%.0f ÷ %.0f µs at %.2f cores more", beside, alone, busy-idle)
 		return beside / alone
 	}).Medians()
@@ -105,12 +90,40 @@ func queueBesideFlood(r *rig.Rig) rig.Outcome {
 	return out
 }
 
-// limitToHalfACore finds the rate in steps, because a command that has to wait costs more than one that does not.
-func limitToHalfACore(s *server, flood traffic.ClosedLoop) {
-	flood.Total /= 4
+// startFlood has a tool write as team 0. In this process, the flood would keep the queue's client from its thread.
+func startFlood(s *server, tool []string) (stop func()) {
+	const load = "-q -P 16 -r 100000000 -n 2000000000 SET page:__rand_int__"
+	args := fmt.Sprintf("-u valkey://team0:secret@%s/1 %s %s EX 600", s.Addr, load, fragmentText[:200])
+	cmd := exec.Command("nice", slices.Concat([]string{"-n", "19"}, tool, strings.Fields(args))...)
+	testkit.DieWithUs(cmd)
+	harness.Must(cmd.Start())
+	return func() {
+		harness.Must(cmd.Process.Kill())
+		_ = cmd.Wait() // it reports the signal
+	}
+}
+
+// timeQueue returns the p99 of pushes and pops in microseconds, and how many cores s has used meanwhile.
+func timeQueue(s *server, o rig.Options) (p99, cores float64) {
+	const rate, requests = 2000, 20_000
+	push, pop := traffic.Timed("LPUSH jobs ######", &traffic.Counting{}), traffic.Timed("RPOP jobs", nil)
+	kinds := []openloop.Kind{push, pop}
+	// It shares its core with the flood's generator.
+	load := rig.Checked(openloop.Connect(openloop.Options{Addr: s.Addr, Rate: rate, Kinds: kinds, Sharing: true}))
+	defer load.Close()
+	began, before := time.Now(), rig.CPUNanos(s)
+	harness.Must(load.Run(o.Scaled(requests), func() bool { return false }))
+	push.Times.Merge(pop.Times)
+	return float64(push.Times.ValueAtQuantile(99)), float64(rig.CPUNanos(s)-before) / float64(time.Since(began))
+}
+
+// limitToHalfACore finds the flood's rate in steps, because a command costs more if it has to wait.
+func limitToHalfACore(s *server, o rig.Options) {
 	for range 4 {
-		micros, _ := cpuPerOp(s, flood)
-		s.Do("CONFIG", "SET", "user-max-commands-per-second", fmt.Sprint("team0 ", max(int(0.5e6/micros), 1)))
+		commands, nanos := s.Number("total_commands_processed"), rig.CPUNanos(s)
+		time.Sleep(o.Shortened(time.Second))
+		perSecond := float64(s.Number("total_commands_processed")-commands) / float64(rig.CPUNanos(s)-nanos) * 1e9
+		s.Do("CONFIG", "SET", "user-max-commands-per-second", fmt.Sprint("team0 ", int(perSecond/2)+1))
 	}
 }
 
