@@ -110,7 +110,7 @@ func expires(of func(r *report) tlsconfig.Info) num {
 
 // hasPriority reports whether INFO has Valkey 9.2's fields about priority-subnets. The release that Sigrun reports
 // lacks them.
-func hasPriority(r *report) bool { return r.cfg.String(config.PrioritySubnets) != "" }
+func hasPriority(r *report) bool { return r.cfg.Text(config.PrioritySubnets) != "" }
 
 var clientRows = []row{
 	{"connected_clients", num(func(r *report) int64 {
