@@ -257,6 +257,31 @@ func TestOnlyTheUserInDebtWaits(t *testing.T) {
 	})
 }
 
+func TestSlowedUserCannotFillTheServer(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1, "maxclients", "8", "user-max-commands-per-second", "shop 1")
+	r.addUsers("shop", "mail")
+	c := r.as("shop")
+	c.MustDo("EVAL", debtScript, "0")
+	for waiting := 1; ; waiting++ {
+		send(t, c, "INCR n")
+		r.await("sigrun_parked_clients", waiting)
+		c.Close() // as after a timeout
+		c = r.dial()
+		if reply := c.Do("AUTH", "shop", "pw"); reply.IsError() {
+			if reply.Text != userFull {
+				t.Fatalf("login %d gets %s, want %q", waiting, reply, userFull)
+			}
+			break
+		}
+	}
+	r.as("mail").MustDo("PING")
+
+	r.limit("user-max-commands-per-second", "shop 0")
+	r.await("sigrun_parked_clients", 0)
+	r.awaitAccount("shop", "connections=0")
+	r.as("shop").MustDo("PING")
+}
+
 // startStill starts a server whose time stands still, with the user shop.
 func startStill(t *testing.T, settings ...string) (*slowRig, *clock.Manual) {
 	manual := clock.NewManual(timeRigStart * 1000)

@@ -88,6 +88,7 @@ type account struct {
 	mu          sync.Mutex
 	limits      Limits
 	connections int64
+	waiting     int64 // those of connections that wait for the rate
 	counts      Counts
 	balance     balance
 	lanes       map[int]*Lane // by the index of their loop
@@ -164,7 +165,7 @@ func (all *Accounts) Connect(user string, loop int, spared bool) *Lane {
 	all.mu.Unlock()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if most := a.limits.Connections; most > 0 && a.connections >= most {
+	if a.isFull(all.config.Int(config.MaxClients)) {
 		if !spared {
 			a.counts.Rejected++
 		}
@@ -173,6 +174,17 @@ func (all *Accounts) Connect(user string, loop int, spared bool) *Lane {
 	a.connections++
 	a.counts.Accepted++
 	return a.lane(loop)
+}
+
+// waitingDivisor bounds the part of maxclients that one user's rate can tie up. A client that gives up waiting connects
+// again, while its old connection stays until its requests have run.
+const waitingDivisor = 4
+
+func (a *account) isFull(maxClients int64) bool {
+	if most := a.limits.Connections; most > 0 {
+		return a.connections >= most
+	}
+	return a.waiting > maxClients/waitingDivisor
 }
 
 // Disconnect undoes Connect.

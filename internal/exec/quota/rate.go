@@ -148,9 +148,13 @@ func (l *Lane) Charge(now clock.Mono, spent Cost) {
 func (l *Lane) Wait() (turn event.Event, end func()) {
 	a := l.account
 	began := a.clock.Mono()
+	a.mu.Lock()
+	a.waiting++
+	a.mu.Unlock()
 	waiter := l.queue.waiting.Join(l.firstMayGo)
 	return waiter.Ready(), func() {
 		a.mu.Lock()
+		a.waiting--
 		a.counts.Delays++
 		a.counts.Delayed += a.clock.Mono().Sub(began)
 		if waiter.First() {
