@@ -84,6 +84,7 @@ func (m *mixer) round(kind string) {
 
 // Each byte that a database is charged has to be credited to the same one, whatever has happened to its value.
 func TestMemoryOfADatabaseIsWhatDeletingItFrees(t *testing.T) {
+	longUnderRace(t)
 	var kinds []string
 	for kind := range growth {
 		kinds = append(kinds, kind)

@@ -39,6 +39,12 @@ func startTeams(t *testing.T, policy string, args ...string) *teams {
 	return s
 }
 
+func longUnderRace(t *testing.T) {
+	if testkit.Race {
+		testkit.Long(t, "the race detector makes its writes ten times slower")
+	}
+}
+
 func (s *teams) dial() { s.cache, s.own, s.rest = s.in(1), s.in(2), s.in(0) }
 
 func (s *teams) in(db int) *testkit.Client {
@@ -122,6 +128,7 @@ func TestFloodEvictsOnlyItsOwnKeys(t *testing.T) {
 }
 
 func TestFloodOfTheRestLeavesOwnMemoryAlone(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "noeviction")
 	flood(s.rest, 24, "EX", "86400")
 	if refusal := flood(s.rest, 24); !strings.Contains(refusal, "'maxmemory' less the 'database-maxmemory'") {
@@ -196,6 +203,7 @@ func TestValueThatCanNeverFitEvictsNothing(t *testing.T) {
 }
 
 func TestScriptCannotFillTheMemoryOfOthers(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "noeviction")
 	const script = "for i = 1, 10000 do redis.call('SET', 'k' .. i, string.rep('x', 10000)) end"
 	expectError(t, s.cache.Do("EVAL", script, "0"), cacheOOM)
@@ -219,6 +227,7 @@ func (s *teams) overdraw() testkit.Reply {
 func (s *teams) sharedLimit() int { return s.rest.ReadInfo("databases").Int(s.t, "shared_maxmemory") }
 
 func TestTransactionCannotFillTheMemoryOfOthers(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "noeviction")
 	expectError(t, s.overdraw(), cacheOOM)
 	if used := s.figure(1, "used_memory"); used > 12<<20 {
@@ -227,6 +236,7 @@ func TestTransactionCannotFillTheMemoryOfOthers(t *testing.T) {
 }
 
 func TestOverdraftIsNeverTakenFromTheRest(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "noeviction")
 	s.overdraw()
 	unreachable := fmt.Sprint("REPLICAOF 127.0.0.1 ", testkit.FreePort(t))
@@ -239,6 +249,7 @@ func TestOverdraftIsNeverTakenFromTheRest(t *testing.T) {
 }
 
 func TestReplayedSurplusTakesOnlyUnusedMemory(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "noeviction", "--maxmemory-policy", "allkeys-lru")
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
 	source := primary.Dial(t)
@@ -258,6 +269,7 @@ func TestReplayedSurplusTakesOnlyUnusedMemory(t *testing.T) {
 }
 
 func TestWhatBelongsToNoDatabaseIsBoundedByTheRest(t *testing.T) {
+	longUnderRace(t)
 	lines := [][]string{{"SCRIPT", "LOAD", "return '%s'"}}
 	if testkit.HasModule("search") {
 		lines = append(lines, []string{"FT.DICTADD", "words", "%s"})
@@ -347,6 +359,7 @@ func TestDatabaseCompressesAtItsOwnLimit(t *testing.T) {
 }
 
 func TestDatabaseHasItsPartOfTheTier(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "noeviction", "--tier-dir", t.TempDir(), "--tier-max-size", "100mb")
 	capacity := s.rest.InfoInt("tier_capacity_bytes")
 	if refusal := flood(s.cache, 40); refusal != cacheOOM {
@@ -365,6 +378,7 @@ func TestDatabaseHasItsPartOfTheTier(t *testing.T) {
 }
 
 func TestIndexCountsForItsDatabase(t *testing.T) {
+	longUnderRace(t)
 	testkit.NeedModule(t, "search")
 	s := startTeams(t, "allkeys-lru")
 	s.cache.MustDo("FT.CREATE", "words", "SCHEMA", "text", "TEXT")
@@ -398,6 +412,7 @@ func TestDefinitionsOfIndexesCountForTheirDatabase(t *testing.T) {
 }
 
 func TestQueryEndsIfItsIndexOutgrowsItsDatabase(t *testing.T) {
+	longUnderRace(t)
 	testkit.NeedModule(t, "search")
 	s := startTeams(t, "noeviction")
 	write(s.cache, 8000, func(i int) []string {
@@ -412,6 +427,7 @@ func TestQueryEndsIfItsIndexOutgrowsItsDatabase(t *testing.T) {
 }
 
 func TestReplicaObeysItsLimitsOnceItIsPromoted(t *testing.T) {
+	longUnderRace(t)
 	s := startTeams(t, "allkeys-lru")
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
 	source := primary.Dial(t)
