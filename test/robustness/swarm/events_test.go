@@ -57,13 +57,18 @@ func (r *run) restart(n *harness.Node) {
 }
 
 // moveSlots moves all applications of one shard to the other. It takes aligned blocks of slots, with their pages.
+// The careless team stays, because a target rightly refuses more than its database holds.
 func (r *run) moveSlots() {
 	const block = 256
-	from := r.shardOf(hashTag(oneOf(r.choices, r.applications...).name))
+	blockOf := func(name string) int { return int(hashslot.Slot([]byte(hashTag(name)))) / block }
+	movable := slices.DeleteFunc(slices.Clone(r.applications), func(a application) bool {
+		return r.has("teams") && blockOf(a.name) == blockOf("careless team")
+	})
+	from := r.shardOf(hashTag(oneOf(r.choices, movable...).name))
 	ranges := map[string]string{} // to a key in the range
-	for _, a := range r.applications {
+	for _, a := range movable {
 		if tag := hashTag(a.name); r.shardOf(tag) == from {
-			first := hashslot.Slot([]byte(tag)) / block * block
+			first := blockOf(a.name) * block
 			ranges[fmt.Sprint(first, first+block-1)] = tag
 		}
 	}
