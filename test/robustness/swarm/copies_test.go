@@ -74,6 +74,7 @@ func (r *run) whilePaused(f func()) {
 
 func (r *run) setTeamLimits(limits string) {
 	if r.has("teams") {
+		r.teamLimits = limits
 		r.configureWith("CONFIG", "SET", "database-maxmemory", limits)
 	}
 }

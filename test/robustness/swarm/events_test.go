@@ -40,6 +40,9 @@ func (r *run) restart(n *harness.Node) {
 	if !r.setup.quorum {
 		settings = append(settings, "maxmemory "+r.maxMemory)
 	}
+	if !r.setup.quorum && r.teamLimits != "" {
+		settings = append(settings, "database-maxmemory "+r.teamLimits)
+	}
 	if r.setup.name == "replica" && n != r.primary(0) {
 		settings = append(settings, "replicaof "+harness.Host+" "+clientPort(r.primary(0)))
 	}

@@ -61,10 +61,11 @@ type run struct {
 
 	// Only the test's goroutine uses these fields.
 	servers
-	common    harness.Kind
-	choices   *rng.Source // for the details of events
-	maxMemory string      // the current setting
-	clients   []*client
+	common     harness.Kind
+	choices    *rng.Source // for the details of events
+	maxMemory  string      // the current setting
+	teamLimits string      // database-maxmemory, once the run has changed it
+	clients    []*client
 
 	addrs      []string    // each server's address for applications
 	localAddrs []string    // each server's address without TLS or relaying
