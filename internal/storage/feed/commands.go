@@ -90,11 +90,22 @@ func (c *Commands) Empty() bool { return len(c.text)+len(c.parts) == 0 }
 
 // AppendTo appends a copy of all bytes to dst.
 func (c *Commands) AppendTo(dst []byte) []byte {
+	for run := range c.runs {
+		dst = append(dst, run...)
+	}
+	return dst
+}
+
+// runs yields all bytes, in stream order.
+func (c *Commands) runs(yield func([]byte) bool) {
 	done := 0
 	for _, p := range c.parts {
-		dst, done = append(append(dst, c.text[done:p.at]...), p.bytes.Bytes()...), p.at
+		if !yield(c.text[done:p.at]) || !yield(p.bytes.Bytes()) {
+			return
+		}
+		done = p.at
 	}
-	return append(dst, c.text[done:]...)
+	yield(c.text[done:])
 }
 
 // Reset empties c.

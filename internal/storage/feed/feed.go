@@ -114,7 +114,7 @@ func (f *Feed) End() uint64 {
 // share a key appear in execution order.
 func (f *Feed) Append(db int, p []byte) (end uint64) {
 	if invariant.Enabled {
-		checkUnit(p)
+		(&Commands{text: p}).check()
 	}
 	p, multi := bytes.CutPrefix(p, []byte(Multi))
 	return f.append(&Unit{db: db, current: db, commands: Commands{text: p}}, multi)
@@ -264,7 +264,7 @@ func (f *Feed) AppendControlFunc(encode func() []byte) (end uint64) {
 	f.closeWindow()
 	p := encode()
 	if invariant.Enabled {
-		checkUnit(p)
+		(&Commands{text: p}).check()
 	}
 	if f.enabled.Load() {
 		f.publish(f.put(f.end.Load(), p))

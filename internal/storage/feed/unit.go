@@ -1,7 +1,7 @@
 package feed
 
 import (
-	"math"
+	"bytes"
 	"strconv"
 
 	"sigrun/internal/base/invariant"
@@ -46,7 +46,7 @@ func (f *Feed) AppendUnwrapped(u *Unit) (end uint64) { return f.appendUnit(u, fa
 func (f *Feed) appendUnit(u *Unit, multi bool) (end uint64) {
 	invariant.Assert(u.count > 0, "feed: a unit without commands")
 	if invariant.Enabled {
-		checkUnit(u.commands.AppendTo(nil))
+		u.commands.check()
 	}
 	if multi {
 		u.commands.text = append(u.commands.text, Exec...)
@@ -69,20 +69,31 @@ func AppendSelect(dst []byte, db int) []byte {
 	return resp.AppendCommand(dst, []byte("SELECT"), strconv.AppendInt(digits[:0], int64(db), 10))
 }
 
-// checkUnit panics unless p is one or more whole RESP commands.
-func checkUnit(p []byte) {
-	if len(p) == 0 {
-		invariant.Failf("feed: an empty unit")
-	}
-	var parser resp.Parser
-	var args [][]byte
-	for rest := p; len(rest) > 0; {
-		out, n, err := parser.Next(rest, args[:0], resp.Limits{MaxBulk: math.MaxInt / 4})
-		if err != nil || n == 0 || rest[0] != '*' {
-			invariant.Failf("feed: no whole command at byte %d of a unit of %d: %v", len(p)-len(rest), len(p), err)
+// check panics unless c is one or more whole RESP commands. It copies nothing, because a unit may take most of the
+// memory that is left. No part begins or ends within a line.
+func (c *Commands) check() {
+	var args, bulk int // what is missing of the command, and of the argument with its line end
+	for run := range c.runs {
+		for len(run) > 0 {
+			if bulk > 0 {
+				n := min(bulk, len(run))
+				run, bulk = run[n:], bulk-n
+				continue
+			}
+			line, rest, whole := bytes.Cut(run, []byte("\r\n"))
+			n, err := strconv.Atoi(string(line[min(len(line), 1):]))
+			switch valid := whole && err == nil && n >= 0; {
+			case valid && args == 0 && line[0] == '*' && n > 0:
+				args = n
+			case valid && args > 0 && line[0] == '$':
+				args, bulk = args-1, n+len("\r\n")
+			default:
+				invariant.Failf("feed: a unit has %.20q where a command or an argument should begin", line)
+			}
+			run = rest
 		}
-		args, rest = out, rest[n:]
 	}
+	invariant.Assert(!c.Empty() && args+bulk == 0, "feed: a unit does not end with a whole command")
 }
 
 // poison overwrites a freed chunk in builds that check invariants, to expose any view that is used after Advance.

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"bytes"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -81,5 +82,24 @@ func TestLargeUnitIsNotCopiedIntoChunks(t *testing.T) {
 	}
 	if copies > 2 {
 		t.Errorf("the unit fills %d chunks of the feed's own, want only its beginning and its end", copies)
+	}
+}
+
+// Nobody asks for the memory that AppendUnit takes, so a copy could break a container's limit.
+func TestLargeUnitIsNotCopiedToTheHeap(t *testing.T) {
+	const commands, size = 2000, 8000
+	f, value := New(0), make([]byte, size)
+	r, _ := f.Tail()
+	defer r.Close()
+	var u Unit
+	for range commands {
+		u.Extend(0, 1).Add(nil, []byte("SET"), []byte("k"), value)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f.AppendUnit(&u)
+	runtime.ReadMemStats(&after)
+	if got := after.TotalAlloc - before.TotalAlloc; got > commands*size/10 {
+		t.Errorf("a unit of %d bytes has allocated %d, want less than a tenth", commands*size, got)
 	}
 }
