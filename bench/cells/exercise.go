@@ -143,10 +143,20 @@ func Exercise(s *server, o rig.Options) {
 		cacheLesson.run(s, o)
 	}
 	s.Run("CONFIG SET maxmemory 0")
+	setLimits(s, "1gb", "50000000")
+	for _, l := range coreLessons[:3] {
+		l.run(s, o)
+	}
+	setLimits(s, "0", "0")
 	for _, q := range lessonQueues {
 		q.prepare(s, o)()
 		s.Run("CLIENT KILL TYPE normal")
 	}
+}
+
+// setLimits sets limits that the lessons do not reach, as most servers have them.
+func setLimits(s *server, memory, rate string) {
+	s.Do("CONFIG", "SET", "database-maxmemory", "0 "+memory, "user-max-commands-per-second", "default "+rate)
 }
 
 // run runs l, and leaves the server empty.
