@@ -90,11 +90,11 @@ func queueBesideFlood(r *rig.Rig) rig.Outcome {
 	return out
 }
 
-// startFlood has a tool write as team 0. In this process, the flood would keep the queue's client from its thread.
+// startFlood has a tool write as team 0. It runs only while the queue's client leaves their core idle.
 func startFlood(s *server, tool []string) (stop func()) {
 	const load = "-q -P 16 -r 100000000 -n 2000000000 SET page:__rand_int__"
 	args := fmt.Sprintf("-u valkey://team0:secret@%s/1 %s %s EX 600", s.Addr, load, fragmentText[:200])
-	cmd := exec.Command("nice", slices.Concat([]string{"-n", "19"}, tool, strings.Fields(args))...)
+	cmd := exec.Command("chrt", slices.Concat([]string{"--idle", "0"}, tool, strings.Fields(args))...)
 	testkit.DieWithUs(cmd)
 	harness.Must(cmd.Start())
 	return func() {
@@ -104,22 +104,28 @@ func startFlood(s *server, tool []string) (stop func()) {
 }
 
 // timeQueue returns the p99 of pushes and pops in microseconds, and how many cores s has used meanwhile.
+//
+// Its client sleeps between two requests, because an open loop would spin or yield on the core of the flood's
+// generator. A late reply also counts for the requests that it has held back.
 func timeQueue(s *server, o rig.Options) (p99, cores float64) {
-	const rate, requests = 2000, 20_000
-	push, pop := traffic.Timed("LPUSH jobs ######", &traffic.Counting{}), traffic.Timed("RPOP jobs", nil)
-	kinds := []openloop.Kind{push, pop}
-	// It shares its core with the flood's generator.
-	load := rig.Checked(openloop.Connect(openloop.Options{Addr: s.Addr, Rate: rate, Kinds: kinds, Sharing: true}))
-	defer load.Close()
+	const pause, requests = time.Millisecond, 10_000
+	c, times := s.Dial(), openloop.NewTimes()
+	defer c.Close()
+	commands := [][]string{{"LPUSH", "jobs", sessionText}, {"RPOP", "jobs"}}
 	began, before := time.Now(), rig.CPUNanos(s)
-	harness.Must(load.Run(o.Scaled(requests), func() bool { return false }))
-	push.Times.Merge(pop.Times)
-	return float64(push.Times.ValueAtQuantile(99)), float64(rig.CPUNanos(s)-before) / float64(time.Since(began))
+	for i := range o.Scaled(requests) {
+		time.Sleep(pause)
+		sent := time.Now()
+		c.MustDo(commands[i%2]...)
+		harness.Must(times.RecordCorrectedValue(time.Since(sent).Microseconds(), pause.Microseconds()))
+	}
+	return float64(times.ValueAtQuantile(99)), float64(rig.CPUNanos(s)-before) / float64(time.Since(began))
 }
 
-// limitToHalfACore finds the flood's rate in steps, because a command costs more if it has to wait.
+// limitToHalfACore finds the flood's rate in steps, because a command costs more if it has to wait, and the
+// background has first to catch up with the unlimited flood.
 func limitToHalfACore(s *server, o rig.Options) {
-	for range 4 {
+	for range 10 {
 		commands, nanos := s.Number("total_commands_processed"), rig.CPUNanos(s)
 		time.Sleep(o.Shortened(time.Second))
 		perSecond := float64(s.Number("total_commands_processed")-commands) / float64(rig.CPUNanos(s)-nanos) * 1e9
