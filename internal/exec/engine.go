@@ -59,8 +59,9 @@ type Options struct {
 type Evictor interface {
 	// Evict frees memory in the selected database before c runs, and reports whether there is enough. If not, it may
 	// return a wait after which more memory may be free. No partition is locked. sampler holds the worker's eviction
-	// candidates. need is the size of a large request that stores its arguments, or 0.
-	Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (enough bool, wait *command.Wait)
+	// candidates. need is the size of a large request that stores its arguments, or 0. slowed says that its user is
+	// above a rate.
+	Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64, slowed bool) (enough bool, wait *command.Wait)
 	// EvictFirst starts to make room for a large write; see command.Settings.EvictFirst.
 	EvictFirst(*command.Reservation) event.Event
 }

@@ -32,7 +32,7 @@ func (w *worker) MakeRoom(r *admission.Request) (enough bool, wait *command.Wait
 // makeRoomIn leaves db selected, so that a refusal can name its limit.
 func (w *worker) makeRoomIn(db int, need int64) (enough bool, wait *command.Wait) {
 	w.tx.Select(db)
-	return w.engine.Evictor.Evict(&w.frame.ctx, w.sampler, need)
+	return w.engine.Evictor.Evict(&w.frame.ctx, w.sampler, need, w.users.inTurn())
 }
 
 // makeRoomForEach is MakeRoom for a transaction that may select other databases.

@@ -109,6 +109,6 @@ func TestHalfAScriptStaysOutOfTheFeed(t *testing.T) {
 
 type fullMemory struct{ Evictor }
 
-func (fullMemory) Evict(*command.Ctx, *keyspace.Evictor, int64) (bool, *command.Wait) {
+func (fullMemory) Evict(*command.Ctx, *keyspace.Evictor, int64, bool) (bool, *command.Wait) {
 	return false, nil
 }

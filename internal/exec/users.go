@@ -31,9 +31,9 @@ type userLimits struct {
 
 	session   *session.Session // the session that is being measured, or nil
 	lane      *quota.Lane
-	allowance quota.Cost
+	allowance quota.Allowance
 	offset    quota.Cost // what spent adds to the session's counters
-	turnEnd   clock.Mono // 0 unless the session has waited for the allowance
+	turnEnd   clock.Mono // of an allowance that is a turn
 
 	slows     bool // a request has had to wait for a rate
 	postponed bool // the last tick has left out the turns
@@ -102,8 +102,12 @@ const turnTime = 50 * time.Microsecond
 
 // mayGoOn reports whether a session is being measured, and has something left of its allowance.
 func (u *userLimits) mayGoOn() bool {
-	return u.session != nil && u.spent().Within(u.allowance) && (u.turnEnd == 0 || u.w.engine.Clock.Mono() < u.turnEnd)
+	return u.session != nil && u.spent().Within(u.allowance.Cost) &&
+		(!u.allowance.Turn || u.w.engine.Clock.Mono() < u.turnEnd)
 }
+
+// inTurn reports whether the running request is that of a slowed user.
+func (u *userLimits) inTurn() bool { return u.session != nil && u.allowance.Turn }
 
 // begin gets an allowance for s, and reports whether s may go on. A request that has waited for something else may
 // even without an allowance, because it would lose its place or its values.
@@ -113,8 +117,7 @@ func (u *userLimits) begin(s *session.Session, waited bool) (ok bool) {
 	ok = ok || s.Is(session.Retrying)
 	if ok {
 		u.session, u.lane, u.offset = s, s.Account.Lane, quota.Cost{}
-		u.turnEnd = 0
-		if waited {
+		if u.allowance.Turn {
 			u.turnEnd = u.w.engine.Clock.Mono().Add(turnTime)
 		}
 		before := u.spent()

@@ -6,6 +6,7 @@ type Caller uint8
 // The kinds of caller.
 const (
 	Reader      Caller = iota // a command that changes nothing; slowing it down would slow no growth
+	Slowed                    // a command of a user above a rate; the time of its loop belongs to the other users
 	Writer                    // any other command
 	Housekeeper               // goes on where commands have run out of time
 	Reserver                  // the housekeeper, on behalf of a write that waits for Usage.Reserved

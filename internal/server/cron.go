@@ -333,6 +333,7 @@ func (k *housekeeper) searchLargeKeys() {
 			k.callsAtSearch, k.nextSearchAt = calls, began.Add(searchPause)
 			return
 		}
+		k.pacer.Yield()
 	}
 }
 

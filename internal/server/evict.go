@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"sync"
@@ -132,17 +133,20 @@ func (v *evictor) roleChanged() {
 }
 
 // Evict implements exec.Evictor.
-func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64) (enough bool, wait *command.Wait) {
+func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64, slowed bool) (bool, *command.Wait) {
+	c.Tx.Usage.NoteRoom(nil, 0, 0)
 	if v.s.engine.State.Any(limitsWait) || v.ignored() {
 		return true, nil
 	}
 	s := shareOf(c.Tx.Share())
-	if need == 0 && s.isQuiet(c.Tx) {
+	if need == 0 && s.noteQuiet(c.Tx) {
 		s.markLimit(false)
 		return true, nil
 	}
 	caller := memory.Reader
-	if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
+	if slowed {
+		caller = memory.Slowed
+	} else if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
 		caller = memory.Writer
 	}
 	if len(c.Keys) > 0 && c.Spec.Is(command.DenyOOM) && c.Spec.Categories&(command.CatList|command.CatStream) != 0 {
@@ -184,10 +188,16 @@ func largestPiece(c *command.Ctx) int64 {
 	return int64(size)
 }
 
-// isQuiet reports whether the policy has nothing to decide. Most commands get no further, and need no snapshot.
-func (s *share) isQuiet(tx *keyspace.Txn) bool {
-	limit := s.keys.Limit.Bytes()
-	return limit == 0 || s.usedFor(tx) <= limit && !s.reservations.pending() && !s.reclaimer.Grown()
+// noteQuiet reports whether the policy has nothing to decide. Most commands get no further, and need no snapshot. The
+// note that it leaves in tx keeps the next ones from even asking.
+func (s *share) noteQuiet(tx *keyspace.Txn) bool {
+	limit, keys := s.keys.Limit.Bytes(), s.keys.Used()+s.keys.Unpublished(tx)
+	free := cmp.Or(limit, memory.Unlimited) - keys - s.besideKeys()
+	quiet := limit == 0 || free >= 0 && !s.reservations.pending() && !s.reclaimer.Grown()
+	if quiet {
+		tx.Usage.NoteRoom(s.keys, keys, free)
+	}
+	return quiet
 }
 
 // makeRoomForReplay implements keyspace.Keyspace.Reclaim.

@@ -404,3 +404,18 @@ func TestOtherWaitsEarnNoTurn(t *testing.T) {
 		t.Errorf("%s commands have run in debt, want only the one that was admitted before", n)
 	}
 }
+
+// Time stands still, so the user stays in turns once it has used a tenth of what it can save up.
+func TestSlowedWriterLeavesCompressionToTheBackground(t *testing.T) {
+	r, _ := startStill(t, "user-max-commands-per-second", "shop 1000000",
+		"database-maxmemory", "1 4mb", "value-compression", "auto")
+	c := r.as("shop")
+	c.MustDo("SELECT", "1")
+	c.MustDo("EVAL_RO", "for i = 1, 11000 do redis.call('get', 'n') end", "0")
+	for i := range 3000 { // three times the limit
+		c.MustDo("SET", fmt.Sprint("page:", i), strings.Repeat(testkit.Noise(i, 200), 20))
+	}
+	if spent := r.look.ReadInfo("everything").Int(t, "sigrun_compression_foreground_usec"); spent > 0 {
+		t.Errorf("the loop has compressed for %d µs, want it to serve the other users", spent)
+	}
+}

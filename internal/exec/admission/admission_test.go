@@ -3,6 +3,7 @@ package admission_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -171,6 +172,34 @@ func TestConsecutiveReadsCheckMemoryOnce(t *testing.T) {
 	exectest.Equal(t, "reads after a write", checksOfThree("get k"), 1)
 	r.Admission.BeginTick()
 	exectest.Equal(t, "reads of the next tick", checksOfThree("get k"), 1)
+}
+
+func TestPlainWritesCheckMemoryOnceWhileTheyHaveRoom(t *testing.T) {
+	r := newRig(t)
+	s := r.Connect()
+	r.State.Set(state.MemoryLimit, true)
+	share, checks := r.Tx.Keyspace().Rest, 0
+	r.makeRoom = func() (bool, *command.Wait) {
+		checks++
+		r.Tx.Usage.NoteRoom(share, share.Used(), 1000)
+		return true, nil
+	}
+	checksOf := func(lines ...string) int {
+		checks = 0
+		for _, line := range lines {
+			exectest.Equal(t, line, admit(r, s, line), nil)
+		}
+		return checks
+	}
+	exectest.Equal(t, "plain commands", checksOf("set k v", "get k", "lpush l v"), 1)
+	exectest.Equal(t, "a large value", checksOf("set k "+strings.Repeat("v", 100_000)), 1)
+	exectest.Equal(t, "a change of the limit", checksOf("config set maxmemory 1", "set k v", "set k v"), 2)
+	exectest.Equal(t, "another database", checksOf("copy k c db 1"), 1)
+	checksOf("set k v")
+	r.Tx.Usage.NoteRoom(share, share.Used()-1000, 1000)
+	exectest.Equal(t, "writes after growth", checksOf("set k v", "set k v"), 1)
+	r.Admission.BeginTick()
+	exectest.Equal(t, "writes of the next tick", checksOf("set k v", "set k v"), 1)
 }
 
 func TestAfterWaitEvictsNothing(t *testing.T) {

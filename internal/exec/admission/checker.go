@@ -74,6 +74,7 @@ type Checker struct {
 	outOfMemory bool
 	roomWait    *command.Wait // the wait that MakeRoom returned for the running command
 	onlyReads   bool          // this tick has checked the memory, and admitted nothing but reads since
+	onlyPlain   bool          // the same for plain commands
 	// firing caches the checks that apply under conditions, which rarely change between commands.
 	conditions trigger
 	firing     []Step
@@ -90,12 +91,35 @@ func (c *Checker) BeginTurn(now clock.Mono, next state.Events) { c.began, c.next
 
 // BeginTick makes the next command check the memory, even if it is a read. Other loops and the buffers of clients may
 // have taken memory since the last tick.
-func (c *Checker) BeginTick() { c.onlyReads = false }
+func (c *Checker) BeginTick() { c.onlyReads, c.onlyPlain = false, false }
 
 // addsNoData reports whether a command is a read that maxmemory never refuses. Of several such commands in a row, only
 // the first has to make room.
 func addsNoData(spec *command.Spec) bool {
 	return spec.Is(command.ReadOnly) && !spec.Any(command.DenyOOM|command.MayReplicate)
+}
+
+// isPlain reports whether a command can only change keys of the selected database, and brings too little data for
+// room to be made beforehand.
+func isPlain(s *session.Session, spec *command.Spec, argv [][]byte) bool {
+	const others, small = command.CatKeyspace | command.CatScripting | command.CatAdmin, 4 << 10
+	size := 0
+	for _, arg := range argv {
+		size += len(arg)
+	}
+	return spec.Any(command.Write|command.ReadOnly) && spec.Categories&others == 0 && size <= small &&
+		!s.Is(session.InMulti)
+}
+
+// skipsMemory reports whether the result of the last Memory check holds for a command too.
+func (c *Checker) skipsMemory(s *session.Session, spec *command.Spec, argv [][]byte) bool {
+	c.onlyReads = c.onlyReads && addsNoData(spec)
+	if c.onlyReads {
+		return true
+	}
+	wasPlain := c.onlyPlain
+	c.onlyPlain = isPlain(s, spec, argv)
+	return wasPlain && c.onlyPlain && c.ctx.Tx.Usage.HasRoom(s.DB)
 }
 
 // Admit decides about a request of a client. lineErr is the result of command.Resolve,
@@ -112,11 +136,11 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		if step == Cluster && c.servesPlainly(s) {
 			continue
 		}
-		if step == Memory && c.onlyReads && addsNoData(spec) {
+		if step == Memory && c.skipsMemory(s, spec, argv) {
 			continue
 		}
 		changes := c.services.changes
-		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
+		if err := c.run(step, s, spec, argv, false); err != nil {
 			return err
 		}
 		if step == Memory && (changes != c.services.changes || c.outdated()) {
@@ -143,7 +167,7 @@ func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv []
 		if !rows[step].afterWait {
 			continue
 		}
-		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
+		if err := c.run(step, s, spec, argv, false); err != nil {
 			return err
 		}
 	}
@@ -169,7 +193,7 @@ func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
 		if c.services.checks[step] == nil {
 			continue
 		}
-		if err := c.run(step, Request{Session: s, Spec: &c.script}); err != nil && command.WaitOf(err) == nil {
+		if err := c.run(step, s, &c.script, nil, false); err != nil && command.WaitOf(err) == nil {
 			return err
 		}
 	}
@@ -191,7 +215,7 @@ func (c *Checker) AdmitInScript(
 		if !applies || wouldInterruptWrites {
 			continue
 		}
-		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv, InScript: true}); err != nil {
+		if err := c.run(step, s, spec, argv, true); err != nil {
 			return err
 		}
 	}
@@ -235,13 +259,14 @@ func (c *Checker) selectSteps(now trigger) {
 	}
 }
 
-func (c *Checker) run(step Step, r Request) error {
-	c.request = r // a local would escape to the heap
-	c.request.Ctx, c.request.Routing, c.request.checker = c.ctx, &c.Routing, c
+func (c *Checker) run(step Step, s *session.Session, spec *command.Spec, argv [][]byte, inScript bool) error {
+	r := &c.request // a local would escape to the heap, and copying one here would stall the processor
+	r.Session, r.Spec, r.Argv, r.InScript = s, spec, argv, inScript
+	r.Ctx, r.Routing, r.checker = c.ctx, &c.Routing, c
 	if check := rows[step].check; check != nil {
-		return check(c, &c.request)
+		return check(c, r)
 	}
-	return c.services.checks[step](&c.request)
+	return c.services.checks[step](r)
 }
 
 // NoSlot is the hash slot of a request without keys.

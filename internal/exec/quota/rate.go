@@ -115,22 +115,28 @@ type queue struct {
 	lastTurn  clock.Mono // the beginning of the last tick that had a turn
 }
 
+// Allowance is what a connection may spend in one tick. It may run one request in any case.
+type Allowance struct {
+	Cost
+	Turn bool // the user is at its rate, so the caller bounds the time too
+}
+
 // Allow returns the allowance of a connection in the tick that began at now, or false if the connection has to Wait.
-// waited says that it has just done so. Whatever the allowance, the connection may run one request.
-func (l *Lane) Allow(now clock.Mono, waited bool) (allowance Cost, ok bool) {
+// waited says that it has just done so.
+func (l *Lane) Allow(now clock.Mono, waited bool) (allowance Allowance, ok bool) {
 	a, q := l.account, &l.queue
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.balance.update(now)
 	turn := Cost{a.balance.commands.turn(longestTurn.Commands), a.balance.bytes.turn(longestTurn.Bytes)}
 	if free := a.balance.above(1 - freePart); (Cost{}).Within(free) {
-		return Cost{max(free.Commands, turn.Commands), max(free.Bytes, turn.Bytes)}, true
+		return Allowance{Cost{max(free.Commands, turn.Commands), max(free.Bytes, turn.Bytes)}, waited}, true
 	}
 	if !waited && (q.lastTurn == now || !q.waiting.Empty() || a.balance.debt() > 0) {
-		return Cost{}, false
+		return Allowance{Turn: true}, false
 	}
 	q.lastTurn = now
-	return turn, true
+	return Allowance{turn, true}, true
 }
 
 // Charge takes what a connection has spent from the balance.

@@ -32,7 +32,7 @@ func flood(ctx context.Context, l *Lane, each Cost) (requests int64) {
 			continue
 		}
 		var spent Cost
-		for first := true; first || spent.Within(allowance); first = false {
+		for first := true; first || spent.Within(allowance.Cost); first = false {
 			spent = Cost{spent.Commands + each.Commands, spent.Bytes + each.Bytes}
 			requests++
 		}
@@ -97,7 +97,7 @@ func TestWaitersAreWokenOneAtATime(t *testing.T) {
 		if _, ok := l.Allow(manual.Mono(), false); ok {
 			t.Fatal("a new request overtakes the queue")
 		}
-		if allowance, _ := l.Allow(manual.Mono(), true); allowance != longestTurn {
+		if allowance, _ := l.Allow(manual.Mono(), true); allowance != (Allowance{longestTurn, true}) {
 			t.Fatalf("a turn allows %v, want %v", allowance, longestTurn)
 		}
 		ends[i]()

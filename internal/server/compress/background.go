@@ -185,7 +185,8 @@ func (w *worker) step(c *Share, t task) tally {
 	w.tx.SetNow(w.opt.Keyspace.Time.Read().Milli())
 	if t != expandAll {
 		u := c.usage()
-		return c.compressBatch(w.tx, c.selectionFor(t, &u), w.tx.Locks.WithoutWorkerLock)
+		// A batch of small values takes several round trips of a client, whose loop may be waiting for this core.
+		return c.compressBatch(w.tx, c.selectionFor(t, &u), w.tx.Locks.WithoutWorkerLock, w.pacer.Yield)
 	}
 	b := batch{sweep: keyspace.Sweep{Share: c.keys}}
 	b.expand(w.tx)

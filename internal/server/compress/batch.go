@@ -160,13 +160,14 @@ func (b *batch) keep(p []byte) []byte {
 	return b.buf[len(b.buf)-len(p):]
 }
 
-// encode compresses the values. The caller keeps e until commit has returned.
-func (b *batch) encode(e *codec.Encoder) {
+// encode compresses the values, and calls between after each. The caller keeps e until commit has returned.
+func (b *batch) encode(e *codec.Encoder, between func()) {
 	for i := range b.items {
 		if f, ok := e.Encode(b.items[i].audience, b.items[i].flat); ok {
 			f.Body = b.keep(f.Body)
 			b.items[i].frame = f
 		}
+		between()
 	}
 }
 

@@ -90,7 +90,7 @@ func (f *fixture) sweepOnce(s selection, between func()) (sum tally) {
 		b.gather(f.Txn, s)
 		if b.tally.gathered > 0 {
 			e := c.Codec.Encoder()
-			b.encode(e)
+			b.encode(e, func() {})
 			between()
 			b.commit(f.Txn)
 			c.Codec.Return(e)

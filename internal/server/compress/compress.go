@@ -207,8 +207,8 @@ func (c *Share) selectionFor(t task, u *memory.Usage) selection {
 }
 
 // compressBatch gathers, encodes and commits one batch. It runs the encoding through unlocked, which may release the
-// worker lock meanwhile.
-func (c *Share) compressBatch(tx *keyspace.Txn, s selection, unlocked func(func())) tally {
+// worker lock meanwhile, and calls between after each value.
+func (c *Share) compressBatch(tx *keyspace.Txn, s selection, unlocked func(func()), between func()) tally {
 	b := c.batches.Get().(*batch)
 	defer c.batches.Put(b)
 	b.sweep.Share = c.keys
@@ -219,7 +219,7 @@ func (c *Share) compressBatch(tx *keyspace.Txn, s selection, unlocked func(func(
 	e := c.codec.Encoder()
 	defer c.codec.Return(e)
 	// After a panic of zstd, the values without a frame count as incompressible.
-	unlocked(func() { c.codec.Contain(func() { b.encode(e) }) })
+	unlocked(func() { c.codec.Contain(func() { b.encode(e, between) }) })
 	b.commit(tx)
 	c.opt.Host.Cycle.Compress.Stored.Add(int64(b.tally.stored))
 	c.opt.Host.Cycle.Compress.Rejected.Add(int64(b.tally.rejected))

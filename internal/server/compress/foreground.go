@@ -45,7 +45,7 @@ func (r *throttle) result(now clock.Mono) memory.Result {
 const (
 	probeCredit = 4 << 10
 	pauseFactor = 100
-	maxPause    = 50 * time.Millisecond
+	maxPause    = 250 * time.Millisecond
 )
 
 // mayTry reports whether it is time for a batch.
@@ -97,6 +97,9 @@ func (c *Share) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTi
 	if !c.Enabled() {
 		return memory.Spent
 	}
+	if caller == memory.Slowed {
+		return c.delegate()
+	}
 	result, l := c.shrink(tx, caller, goal, maxTime), c.lead.Load()
 	if result != memory.Spent || l == nil || caller.Replays() {
 		return result
@@ -110,6 +113,18 @@ func (c *Share) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTi
 		c.lead.CompareAndSwap(l, nil)
 	}
 	return result
+}
+
+// delegate is Shrink for a caller that cannot spare the time for a batch.
+func (c *Share) delegate() memory.Result {
+	r, now := &c.throttle, clock.Real.Mono()
+	if !r.benefit.good() && r.mayTry(now) {
+		r.pausedUntil.Store(now.Add(maxPause))
+	}
+	if r.benefit.good() {
+		c.wake.Raise()
+	}
+	return r.result(now)
 }
 
 // shrink begins with the value of SweepFirst, if there is one, and goes on with the sweep.
@@ -130,7 +145,7 @@ func (c *Share) shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTi
 	now, gained, hadCredit := began, false, r.benefit.good()
 	for more := true; more; {
 		own := tx.HasFirst()
-		result := c.compressBatch(tx, s, unlocked)
+		result := c.compressBatch(tx, s, unlocked, func() {})
 		now = clock.Real.Mono()
 		if result.saved > 0 || !own {
 			r.note(result, now)

@@ -110,7 +110,7 @@ func (f *fixture) oneBatch(s selection) tally {
 	defer c.Return(e)
 	b := batch{sweep: keyspace.Sweep{Share: f.ks.Rest}}
 	b.gather(f.Txn, s)
-	b.encode(e)
+	b.encode(e, func() {})
 	b.commit(f.Txn)
 	return b.tally
 }
@@ -177,7 +177,7 @@ func TestCommitSparesANodeThatHasChanged(t *testing.T) {
 		for b.tally.gathered == 0 {
 			b.gather(f.Txn, allOnes)
 		}
-		b.encode(e)
+		b.encode(e, func() {})
 		f.useQueue(change)
 		b.commit(f.Txn)
 		if f.frames() != 0 || !b.tally.pending {

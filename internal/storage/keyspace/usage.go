@@ -34,6 +34,9 @@ type Usage struct {
 	strained           bool
 	checkedIn          *Share
 	checkedAt, grownAt int64
+
+	roomIn  *Share // see NoteRoom; nil if there is no such note
+	ceiling int64  // the Used of roomIn at which the note ends
 }
 
 // OpenBudget lets Keyspace.Used lag behind the Txn's changes until CloseBudget.
@@ -41,8 +44,20 @@ func (u *Usage) OpenBudget() { u.batch.Limit = u.t.ks.budget.Load() }
 
 // CloseBudget publishes the Txn's changes. Later ones are published at once.
 func (u *Usage) CloseBudget() {
-	u.batch.Limit = 0
+	u.batch.Limit, u.roomIn = 0, nil
 	u.Publish()
+}
+
+// NoteRoom notes that s, which holds used bytes, has so many free. The note lasts until s has grown by that much or by
+// the largest budget, or until CloseBudget. With nil it ends the last note.
+func (u *Usage) NoteRoom(s *Share, used, free int64) {
+	u.roomIn, u.ceiling = s, used+min(free, maxBudget)
+}
+
+// HasRoom reports whether the last NoteRoom was for the Share of db, and still holds.
+func (u *Usage) HasRoom(db int) bool {
+	s := u.roomIn
+	return s == u.t.ks.ShareOf(db) && s.Used()+s.Unpublished(u.t) < u.ceiling
 }
 
 // Publish makes Keyspace.Used include all of the Txn's changes so far, and DBUsage its Stats.
