@@ -31,6 +31,10 @@ func (u *Usage) Excess() int64 {
 	return max(u.Used-u.MaxMemory-u.Margin(), 0)
 }
 
+// KeepsPace reports whether the short steps of Slowed callers are enough. Compression may use one margin, so they are
+// until the share is two margins above its limit.
+func (u *Usage) KeepsPace() bool { return u.Excess() <= u.Margin() }
+
 // Surplus returns how much a share holds beyond all that its own commands can have it take, as it may after a load.
 func (u *Usage) Surplus() int64 { return max(-u.DataRoom()-u.Margin(), 0) }
 

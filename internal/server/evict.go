@@ -144,7 +144,7 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64, s
 		return true, nil
 	}
 	caller := memory.Reader
-	if slowed {
+	if slowed && new(s.usage()).KeepsPace() {
 		caller = memory.Slowed
 	} else if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
 		caller = memory.Writer
@@ -159,7 +159,9 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64, s
 	}
 	verdict := memory.MakeRoom(s, helper{c.Tx, sampler}, caller, need)
 	s.markLimit(verdict.Over)
-	if verdict.Behind {
+	if caller == memory.Slowed {
+		s.inTurns.Store(true)
+	} else if verdict.Behind {
 		s.wake()
 	}
 	switch {
@@ -327,9 +329,12 @@ func (v *evictor) watch() {
 	}
 	v.followShares()
 	for _, keys := range v.s.ks.Shares() {
-		switch s, limit := shareOf(keys), keys.Limit.Bytes(); {
+		s, limit := shareOf(keys), keys.Limit.Bytes()
+		inTurns := s.inTurns.Swap(false)
+		switch {
 		case limit == 0 || s.used() <= limit:
 			s.markLimit(false)
+		case inTurns: // the housekeeper's long steps could take the core from the neighbours
 		case keys.Policy() != eviction.NoEviction:
 			s.wake()
 		}

@@ -142,6 +142,8 @@ func (v *evictor) timeFor(c memory.Caller, hurry bool) time.Duration {
 		return hurryTime
 	case c > memory.Writer:
 		return sliceTime
+	case c == memory.Slowed: // it still evicts keysPerClockRead keys
+		return 0
 	case t <= 10:
 		return time.Duration(t) * 50 * time.Microsecond
 	case t < 100:

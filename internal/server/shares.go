@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
@@ -25,7 +26,8 @@ type share struct {
 	compressor   *compress.Share
 	offloader    *offload.Share // nil without a tier
 	reservations reservations
-	behind       bool // it is in evictor.woken, and guarded like that
+	behind       bool        // it is in evictor.woken, and guarded like that
+	inTurns      atomic.Bool // a slowed user has made room since the last call of watch
 
 	// evictor.dividing guards these.
 	allotted  int64 // the limit of a database by the settings
