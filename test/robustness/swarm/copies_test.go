@@ -65,23 +65,19 @@ func (r *run) expectEqual(where string, got, want contents) {
 // whilePaused calls f while no client writes, and no key is evicted.
 func (r *run) whilePaused(f func()) {
 	defer r.pause()()
-	r.setMaxMemory(ampleMemory)
-	r.setTeamLimits(ampleTeamLimits)
+	r.setLimits(ampleMemory, ampleTeamLimits)
 	f()
-	r.setTeamLimits(teamLimits)
-	r.setMaxMemory(r.usualMemory())
+	r.setLimits(r.usualMemory(), teamLimits)
 }
 
-func (r *run) setTeamLimits(limits string) {
+// setLimits changes both at once, so that each team keeps its part of the tier.
+func (r *run) setLimits(maxMemory, ofTeams string) {
+	r.maxMemory = maxMemory
+	args := []string{"CONFIG", "SET", "maxmemory", maxMemory}
 	if r.has("teams") {
-		r.teamLimits = limits
-		r.configureWith("CONFIG", "SET", "database-maxmemory", limits)
+		r.teamLimits, args = ofTeams, append(args, "database-maxmemory", ofTeams)
 	}
-}
-
-func (r *run) setMaxMemory(size string) {
-	r.maxMemory = size
-	r.configure("CONFIG SET maxmemory %s", size)
+	r.configureWith(args...)
 }
 
 // agreedContents checks that each replica has the data of its primary, and returns the data of all shards.

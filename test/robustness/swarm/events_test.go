@@ -80,8 +80,8 @@ func (r *run) moveSlots() {
 	move := fmt.Sprintf("CLUSTER MIGRATESLOTS SLOTSRANGE %s NODE %s", list, target.Run("CLUSTER MYID").Text)
 	switch reply := source.Ask(move); {
 	case strings.Contains(reply.Text, "Raise maxmemory"): // a cluster of groups moves nothing into a full shard
-		r.setMaxMemory(ampleMemory)
-		defer r.setMaxMemory(r.usualMemory())
+		r.setLimits(ampleMemory, ampleTeamLimits)
+		defer r.setLimits(r.usualMemory(), teamLimits)
 		source.AwaitReply(move, "+OK")
 	case !reply.IsOK():
 		r.t.Fatalf("got %s for %s, want OK", reply, move)

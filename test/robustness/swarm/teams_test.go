@@ -12,7 +12,7 @@ import (
 const (
 	carelessDB, carefulDB = 1, 2
 	teamLimits            = "1 3mb 2 3mb"
-	ampleTeamLimits       = "1 200mb 2 200mb"
+	ampleTeamLimits       = "1 220mb 2 220mb"
 )
 
 var carelessLogin = login{"careless", "careless-secret"}
@@ -73,9 +73,8 @@ func beCareless(c *client) {
 		c.retry("EXISTS", c.key()) // to find the primary
 		replies, _ := c.attempt(commands...)
 		for i, reply := range replies {
-			isOwnLimit := reply.Cause() == "OOM" && strings.Contains(reply.Text, "database 1")
-			isBatch := commands[0][0] == "EVAL" || commands[0][0] == "MULTI"
-			c.expect(!reply.IsError() || isOwnLimit || c.isRefusal(reply) || isBatch,
+			isOwnLimit := strings.Contains(reply.Text, "'database-maxmemory' of database 1")
+			c.expect(!reply.IsError() || isOwnLimit || c.isRefusal(reply) || reply.Cause() == "EXECABORT",
 				"got %s for %s, want no error but its own limit", reply, commands[i][0])
 		}
 	}
