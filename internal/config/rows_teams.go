@@ -97,6 +97,13 @@ func (s *Store) LimitData(room func(maxMemory uint64) int64) {
 	s.room = room
 }
 
+// LimitTier has s ask fits before it changes the limits without changing tier-max-size too.
+func (s *Store) LimitTier(fits func(DatabaseLimits) error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fitsTier = fits
+}
+
 func (s *Store) roomUnder(maxMemory uint64) int64 {
 	if s.room != nil {
 		return s.room(maxMemory)
@@ -118,7 +125,12 @@ func (u *update) checkDatabases() error {
 		}
 		return u.store.value(id)
 	})
-	if err := limits.Check(u.store.DatabaseCount(), u.store.roomUnder(limits.MaxMemory)); err != nil {
+	err := limits.Check(u.store.DatabaseCount(), u.store.roomUnder(limits.MaxMemory))
+	resizesTier := slices.ContainsFunc(u.changes, func(c change) bool { return c.id == TierMaxSize })
+	if err == nil && u.store.fitsTier != nil && !resizesTier {
+		err = u.store.fitsTier(limits)
+	}
+	if err != nil {
 		return &SetError{u.changes[i].name, err.Error()}
 	}
 	return nil

@@ -51,6 +51,7 @@ type Store struct {
 	rollingBack bool // see RollingBack
 	rewriters   []rewriter
 	room        func(maxMemory uint64) int64 // see LimitData
+	fitsTier    func(DatabaseLimits) error   // see LimitTier
 	defaults    [maxSettings]stored
 	given       [maxSettings]bool // settings that were set explicitly
 	warned      [maxSettings]bool // settings whose "no effect" notice was logged

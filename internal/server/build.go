@@ -88,6 +88,7 @@ func (s *Server) buildStorage() (err error) {
 	})
 	s.evictor.offloading = s.tier.newOffloader()
 	s.evictor.setUp(s.ks.Rest)
+	s.opt.Config.LimitTier(s.evictor.checkTierParts)
 	s.walker = &prefixes.Walker{
 		Keyspace: s.ks,
 		SizeOf: func(o value.Object) (size int) {

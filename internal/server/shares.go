@@ -252,7 +252,25 @@ func (s *share) tierLimits() offload.Limits {
 	return l
 }
 
-// warnOfSmallTier tells of the consequence that nobody expects of a higher maxmemory.
+// checkTierParts refuses limits under which a database would lose keys although nobody has lowered its own limit. A
+// higher maxmemory would do that, since it makes each database a smaller fraction of the whole.
+func (v *evictor) checkTierParts(next config.DatabaseLimits) error {
+	whole := v.s.limiter.DataLimit(next.MaxMemory)
+	if v.offloading == nil || whole == 0 || v.replays() {
+		return nil
+	}
+	for _, keys := range v.s.ks.Shares()[1:] {
+		s, limit := shareOf(keys), next.Limits[keys.DB]
+		part := float64(limit) / float64(whole)
+		if limit >= keys.Limit.Configured() && part < s.tierLimits().DiskPart && !s.offloader.FitsInto(part) {
+			return fmt.Errorf("database %d would hold more than its part of the tier, which is its part of maxmemory: "+
+				"raise its database-maxmemory in the same command, or tier-max-size first", keys.DB)
+		}
+	}
+	return nil
+}
+
+// warnOfSmallTier tells of what checkTierParts cannot refuse, such as a container that grows.
 func (s *share) warnOfSmallTier() {
 	if s.keys.DB >= 0 && s.offloader != nil && s.offloader.Overfull() {
 		s.s.opt.Logf(logs.Warning, "WARNING: database %d holds more than its part of the tier, which is its part of "+

@@ -139,7 +139,11 @@ func (s *Share) diskFree(part float64) int64 {
 	if part == 1 {
 		return free
 	}
-	return min(free, int64(part*float64(s.opt.Store.Capacity()))-s.keys.Total().Load(offheap.Cold))
+	return min(free, s.unusedOf(part))
+}
+
+func (s *Share) unusedOf(part float64) int64 {
+	return int64(part*float64(s.opt.Store.Capacity())) - s.keys.Total().Load(offheap.Cold)
 }
 
 // publish re-estimates the memory that cannot be offloaded, and passes the policy's decisions to the keyspace.
@@ -180,6 +184,9 @@ func (s *Share) Available() int64 { return s.measure().available() }
 
 // Overfull reports whether s holds more than its part of the tier.
 func (s *Share) Overfull() bool { return s.measure().diskFree < 0 }
+
+// FitsInto reports whether what s has in the tier is at most that fraction of it.
+func (s *Share) FitsInto(part float64) bool { return s.unusedOf(part) >= 0 }
 
 // SparedBytes returns the value for keyspace.Evictor.SparedBytes, or 0 if s is nil.
 func (s *Share) SparedBytes() int64 {
