@@ -112,7 +112,8 @@ func (r *run) takeSnapshots() {
 func (r *run) offload() {
 	for _, n := range r.nodes() {
 		reply := n.Ask("DEBUG TIER COLD")
-		isFull := strings.Contains(reply.Text, "maximum size") && (!r.keepsAllKeys() || r.has("container"))
+		mayFill := !r.keepsAllKeys() || r.has("container") || r.has("teams")
+		isFull := mayFill && strings.Contains(reply.Text, "maximum size")
 		if reply.IsError() && !isFull {
 			r.t.Fatalf("port %s answers an offload with %s, want no error", n.Port, reply)
 		}

@@ -88,6 +88,9 @@ func (r *run) commonKind() harness.Kind {
 	if r.has("teams") {
 		k = k.With("database-maxmemory-policy " + r.teamPolicies())
 	}
+	if r.has("teams") && !r.has("container") { // the applications keep as much of the tier as they have without teams
+		k = k.With("tier-max-size 88mb")
+	}
 	if r.has("users") {
 		k = k.With("aclfile " + testkit.Quote(writeACLFile(r.t)))
 		k.Login = []string{operator.user, operator.password}
