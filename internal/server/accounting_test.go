@@ -84,7 +84,7 @@ func (m *mixer) round(kind string) {
 
 // Each byte that a database is charged has to be credited to the same one, whatever has happened to its value.
 func TestMemoryOfADatabaseIsWhatDeletingItFrees(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	var kinds []string
 	for kind := range growth {
 		kinds = append(kinds, kind)
@@ -135,5 +135,25 @@ func (s *teams) expectExactAccounts(what string) {
 		if used, cold := s.figure(db, "used_memory"), s.figure(db, "tier_bytes"); used != 0 || cold != 0 {
 			s.t.Fatalf("after %s, the empty database %d has %d bytes, and %d in the tier", what, db, used, cold)
 		}
+	}
+}
+
+// MEMORY USAGE estimates these values, but an account would keep the error for good.
+func TestMovedValueTakesItsExactSize(t *testing.T) {
+	testkit.SlowUnderRace(t)
+	s := &teams{t: t, Server: testkit.StartSigrun(t, "--databases", "200")}
+	s.dial()
+	for line, count := range map[string]int{
+		"HSET k # v": 100_000, "SADD k m#": 100_000, "ZADD k # m#": 100_000,
+		"PHSET k # FIELDS 1 f " + strings.Repeat("v", 100): 100,
+	} {
+		refusal := write(s.cache, count, func(i int) []string {
+			return strings.Fields(strings.ReplaceAll(line, "#", strconv.Itoa(i)))
+		})
+		if refusal != "" {
+			t.Fatalf("got %q for %s, want no error", refusal, line)
+		}
+		s.cache.MustDo("MOVE", "k", "2")
+		s.expectExactAccounts(line)
 	}
 }

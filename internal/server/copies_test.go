@@ -58,6 +58,7 @@ var copySamples = map[string]copySample{
 
 // TestEstimatesOfCopies compares what a write counts for with the memory that it takes while a snapshot stands still.
 func TestEstimatesOfCopies(t *testing.T) {
+	testkit.SlowUnderRace(t)
 	const elements, size = 4000, 4000 << 10
 	const slack = 128 << 10 // Used lags, and a write adds data of its own
 	for name, sample := range copySamples {

@@ -201,6 +201,7 @@ func (r *overflowRig) check(call []string, size int) {
 }
 
 func TestEveryWriteAnswersInFullOrChangesNothing(t *testing.T) {
+	testkit.SlowUnderRace(t)
 	r := startOverflowing(t)
 	sampled := map[*command.Spec]bool{}
 	for size, samples := range map[int]string{1: smallReplies, longText: largeReplies} {

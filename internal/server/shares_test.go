@@ -39,12 +39,6 @@ func startTeams(t *testing.T, policy string, args ...string) *teams {
 	return s
 }
 
-func longUnderRace(t *testing.T) {
-	if testkit.Race {
-		testkit.Long(t, "the race detector makes its writes ten times slower")
-	}
-}
-
 func (s *teams) dial() { s.cache, s.own, s.rest = s.in(1), s.in(2), s.in(0) }
 
 func (s *teams) in(db int) *testkit.Client {
@@ -128,7 +122,7 @@ func TestFloodEvictsOnlyItsOwnKeys(t *testing.T) {
 }
 
 func TestFloodOfTheRestLeavesOwnMemoryAlone(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "noeviction")
 	flood(s.rest, 24, "EX", "86400")
 	if refusal := flood(s.rest, 24); !strings.Contains(refusal, "'maxmemory' less the 'database-maxmemory'") {
@@ -203,7 +197,7 @@ func TestValueThatCanNeverFitEvictsNothing(t *testing.T) {
 }
 
 func TestScriptCannotFillTheMemoryOfOthers(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "noeviction")
 	const script = "for i = 1, 10000 do redis.call('SET', 'k' .. i, string.rep('x', 10000)) end"
 	expectError(t, s.cache.Do("EVAL", script, "0"), cacheOOM)
@@ -227,7 +221,7 @@ func (s *teams) overdraw() testkit.Reply {
 func (s *teams) sharedLimit() int { return s.rest.ReadInfo("databases").Int(s.t, "shared_maxmemory") }
 
 func TestTransactionCannotFillTheMemoryOfOthers(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "noeviction")
 	expectError(t, s.overdraw(), cacheOOM)
 	if used := s.figure(1, "used_memory"); used > 12<<20 {
@@ -236,7 +230,7 @@ func TestTransactionCannotFillTheMemoryOfOthers(t *testing.T) {
 }
 
 func TestOverdraftIsNeverTakenFromTheRest(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "noeviction")
 	s.overdraw()
 	unreachable := fmt.Sprint("REPLICAOF 127.0.0.1 ", testkit.FreePort(t))
@@ -249,7 +243,7 @@ func TestOverdraftIsNeverTakenFromTheRest(t *testing.T) {
 }
 
 func TestReplayedSurplusTakesOnlyUnusedMemory(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "noeviction", "--maxmemory-policy", "allkeys-lru")
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
 	source := primary.Dial(t)
@@ -269,7 +263,7 @@ func TestReplayedSurplusTakesOnlyUnusedMemory(t *testing.T) {
 }
 
 func TestWhatBelongsToNoDatabaseIsBoundedByTheRest(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	lines := [][]string{{"SCRIPT", "LOAD", "return '%s'"}}
 	if testkit.HasModule("search") {
 		lines = append(lines, []string{"FT.DICTADD", "words", "%s"})
@@ -359,7 +353,7 @@ func TestDatabaseCompressesAtItsOwnLimit(t *testing.T) {
 }
 
 func TestDatabaseHasItsPartOfTheTier(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "noeviction", "--tier-dir", t.TempDir(), "--tier-max-size", "100mb")
 	capacity := s.rest.InfoInt("tier_capacity_bytes")
 	if refusal := flood(s.cache, 40); refusal != cacheOOM {
@@ -378,7 +372,7 @@ func TestDatabaseHasItsPartOfTheTier(t *testing.T) {
 }
 
 func TestHigherMaxMemoryCostsNoDatabaseItsKeys(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "allkeys-lru", "--tier-dir", t.TempDir(), "--tier-max-size", "100mb")
 	flood(s.cache, 10)
 	expectError(t, s.rest.Do("CONFIG", "SET", "maxmemory", "200mb"), "ERR CONFIG SET failed (possibly related to "+
@@ -391,7 +385,7 @@ func TestHigherMaxMemoryCostsNoDatabaseItsKeys(t *testing.T) {
 }
 
 func TestIndexCountsForItsDatabase(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	testkit.NeedModule(t, "search")
 	s := startTeams(t, "allkeys-lru")
 	s.cache.MustDo("FT.CREATE", "words", "SCHEMA", "text", "TEXT")
@@ -425,7 +419,7 @@ func TestDefinitionsOfIndexesCountForTheirDatabase(t *testing.T) {
 }
 
 func TestQueryEndsIfItsIndexOutgrowsItsDatabase(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	testkit.NeedModule(t, "search")
 	s := startTeams(t, "noeviction")
 	write(s.cache, 8000, func(i int) []string {
@@ -440,7 +434,7 @@ func TestQueryEndsIfItsIndexOutgrowsItsDatabase(t *testing.T) {
 }
 
 func TestReplicaObeysItsLimitsOnceItIsPromoted(t *testing.T) {
-	longUnderRace(t)
+	testkit.SlowUnderRace(t)
 	s := startTeams(t, "allkeys-lru")
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
 	source := primary.Dial(t)

@@ -52,6 +52,14 @@ func Slow(t testing.TB) {
 	}
 }
 
+// SlowUnderRace is [Slow] for a test that only the race detector makes slow.
+func SlowUnderRace(t testing.TB) {
+	t.Helper()
+	if Race {
+		Slow(t)
+	}
+}
+
 // Fewer returns a number of seeds or rounds: n, or under -short a fifth of n, rounded up. rapid cuts its cases in the
 // same way.
 func Fewer(n int) int {

@@ -62,12 +62,24 @@ func freeSome(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64,
 
 func outside(o value.Object) int {
 	h := whole(o)
-	size := o.Heap.Size(offheap.Ref(h.Word))
+	return h.outside()
+}
+
+// Bytes is the exact size of all blocks of h. It looks at every bucket of a table.
+func (h *Hash) Bytes() int {
+	if h.packed() {
+		return h.outside()
+	}
+	return h.outside() + h.table().Dict().TableError(h.Heap)
+}
+
+func (h *Hash) outside() int {
+	size := h.Heap.Size(offheap.Ref(h.Word))
 	if h.packed() {
 		return size
 	}
 	t := h.table()
-	return size + t.Bytes() + t.Dict().TableBytes(o.Heap)
+	return size + t.Bytes() + t.Dict().TableBytes(h.Heap)
 }
 
 func copyHash(h *offheap.Heap, dst []byte, o value.Object) {

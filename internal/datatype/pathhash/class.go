@@ -19,6 +19,7 @@ func init() {
 		Digest:         digest,
 		Freeze:         freeze,
 		PartSize:       func(o value.Object) int { return Of(o).largest() },
+		OutsideError:   func(o value.Object) int { return Of(o).sizeError() },
 	}
 	value.ManageStructure(class, at)
 	value.RegisterWrapped(class, value.KindPathHash, rdb.PathHash, load)
@@ -26,6 +27,15 @@ func init() {
 
 // Size implements value.Structure.
 func (p PathHash) Size() int { return rootSize + p.tree().Bytes() + p.hashBytes() }
+
+// sizeError returns by how much Size is too low.
+func (p PathHash) sizeError() int {
+	exact := p.heap.Size(p.root) + p.tree().Bytes()
+	for _, h := range p.Paths(nil, nil) {
+		exact += h.Bytes()
+	}
+	return exact - p.Size()
+}
 
 // Effort implements value.Structure. A single path may have any number of fields, so it goes by the size.
 func (p PathHash) Effort() int {

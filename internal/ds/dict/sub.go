@@ -1,6 +1,7 @@
 package dict
 
 import (
+	"math"
 	"unsafe"
 
 	"sigrun/internal/base/rng"
@@ -68,11 +69,15 @@ func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
 
 // TableBytes returns the size of the table without its records. The result is exact for up to 64 segments, and
 // extrapolated from the first 64 otherwise.
-func (d *Dict) TableBytes(h *offheap.Heap) int {
+func (d *Dict) TableBytes(h *offheap.Heap) int { return d.tableBytes(h, 64) }
+
+// TableError returns by how much TableBytes is too low. It may be negative, and looks at every bucket.
+func (d *Dict) TableError(h *offheap.Heap) int { return d.tableBytes(h, math.MaxInt) - d.TableBytes(h) }
+
+func (d *Dict) tableBytes(h *offheap.Heap, sampled int) int {
 	if d.dir.root == 0 {
 		return 0
 	}
-	const sampled = 64
 	segments, n, records := 0, 0, 0
 	i := uint64(0)
 	for ; i < 1<<d.dir.depth() && segments < sampled; segments++ {

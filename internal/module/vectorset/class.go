@@ -15,12 +15,13 @@ const typeName = "vectorset"
 
 func init() {
 	value.RegisterStructure(&value.Class{
-		Name:      typeName,
-		Len:       func(o value.Object) int { return setOf(o).Len() },
-		AppendRDB: appendRDB,
-		Digest:    digest,
-		Freeze:    freeze,
-		PartSize:  partSize,
+		Name:         typeName,
+		Len:          func(o value.Object) int { return setOf(o).Len() },
+		AppendRDB:    appendRDB,
+		Digest:       digest,
+		Freeze:       freeze,
+		PartSize:     partSize,
+		OutsideError: func(o value.Object) int { return setOf(o).SizeError() },
 	}, value.KindVectorSet, setAt)
 	value.RegisterModuleLoader(typeName, encodingVersion, load)
 }

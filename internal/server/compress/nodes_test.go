@@ -129,6 +129,7 @@ func (f *fixture) compressAsWriter(most int) (batches int) {
 // TestWriterFindsItsWholeBacklog lets the sweep and a writer move the hand in turns. Then the sweep stays away, as it
 // does among a million other keys.
 func TestWriterFindsItsWholeBacklog(t *testing.T) {
+	testkit.SlowUnderRace(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f, r := newFixture(t), rng.New(seed)

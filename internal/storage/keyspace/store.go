@@ -236,7 +236,7 @@ func (l *location) transfer(ks *Keyspace, to *Account) {
 		from.Add(f, -n)
 		to.bytes.Add(f, n)
 	}
-	n := int64(o.Class().Outside(o))
+	n := int64(o.ExactOutside())
 	move(offheap.Blocks, n)
 	if o.Cold() {
 		n = ks.Tier.store.Footprint(o.Handle())

@@ -73,7 +73,7 @@ func (o Object) elements() int {
 // for the classes of compressed and cold values.
 func withoutBlocks(kind dict.Kind) *Class {
 	c := *ClassOf(kind)
-	c.PartSize = nil
+	c.PartSize, c.OutsideError = nil, nil
 	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements, c.Nodes = nil, nil, nil, nil, nil, nil
 	return &c
 }

@@ -56,6 +56,8 @@ type Class struct {
 	FreeSome func(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64, done bool)
 	// Outside is the number of bytes outside the record.
 	Outside func(o Object) int
+	// OutsideError, unless nil, is by how much Outside is too low where that is an estimate; see Object.ExactOutside.
+	OutsideError func(o Object) int
 	// Copy makes a deep copy of o in heap h and writes it to dst, the value part of a new
 	// record of the same kind and shape.
 	Copy func(h *offheap.Heap, dst []byte, o Object)
@@ -225,4 +227,16 @@ func Discard(h *offheap.Heap, kind dict.Kind, word uint64) {
 	for done := false; !done; {
 		word, done = FreeSome(h, kind, word, 1<<30)
 	}
+}
+
+// ExactOutside is Class.Outside without its estimates, and so may take time in proportion to the value.
+func (o Object) ExactOutside() int {
+	class := o.Class()
+	n := class.Outside(o)
+	if class.OutsideError != nil {
+		n += class.OutsideError(o)
+	} else if table := o.Table(); table != nil {
+		n += table.TableError(o.Heap)
+	}
+	return n
 }

@@ -17,6 +17,9 @@ func (s *Set) Size() int {
 	return size
 }
 
+// SizeError returns by how much Size is too low, because it estimates a large table.
+func (s *Set) SizeError() int { return s.root.Dict().TableError(s.root.Heap) }
+
 // LargestElement returns about how many bytes the element with the longest name or attributes takes.
 func (s *Set) LargestElement() int {
 	return int(s.Graph.Bytes())/max(s.Len(), 1) + s.root.Dict().LargestBlock()
