@@ -32,6 +32,9 @@ func TestArchiveUndoesAFlush(t *testing.T) {
 	archiver.Await("Following", 1)
 	archiver.Await("Backed up", 1)
 	n.Do("SET", "only in the archive", "v")
+	n.Await("two timestamps after the backup, which make a span of time", func() bool {
+		return strings.Contains(run(t, "", "backup list %v", store), "can be restored")
+	})
 	digest := n.Digest()
 	n.Do("FLUSHALL")
 	n.Do("SET", "after the mistake", "v")
