@@ -132,9 +132,14 @@ func (s *teams) expectExactAccounts(what string) {
 	}
 	testkit.Eventually(s.t, "the garbage", func() bool { return s.rest.Info("lazyfree_pending_objects") == "0" })
 	for _, db := range accounted {
-		if used, cold := s.figure(db, "used_memory"), s.figure(db, "tier_bytes"); used != 0 || cold != 0 {
-			s.t.Fatalf("after %s, the empty database %d has %d bytes, and %d in the tier", what, db, used, cold)
+		held := func() (used, cold int) { return s.figure(db, "used_memory"), s.figure(db, "tier_bytes") }
+		if used, cold := held(); used != 0 || cold != 0 {
+			s.t.Logf("after %s, the empty database %d has %d bytes, and %d in the tier", what, db, used, cold)
 		}
+		testkit.Eventually(s.t, "an account of zero, once the background has let go of the values", func() bool {
+			used, cold := held()
+			return used == 0 && cold == 0
+		})
 	}
 }
 
