@@ -97,7 +97,7 @@ func (s *Store) LimitData(room func(maxMemory uint64) int64) {
 	s.room = room
 }
 
-// LimitTier has s ask fits before it changes the limits without changing tier-max-size too.
+// LimitTier has s ask fits before it changes the limits.
 func (s *Store) LimitTier(fits func(DatabaseLimits) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,8 +126,7 @@ func (u *update) checkDatabases() error {
 		return u.store.value(id)
 	})
 	err := limits.Check(u.store.DatabaseCount(), u.store.roomUnder(limits.MaxMemory))
-	resizesTier := slices.ContainsFunc(u.changes, func(c change) bool { return c.id == TierMaxSize })
-	if err == nil && u.store.fitsTier != nil && !resizesTier {
+	if err == nil && u.store.fitsTier != nil {
 		err = u.store.fitsTier(limits)
 	}
 	if err != nil {

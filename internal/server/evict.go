@@ -139,7 +139,8 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor, need int64, s
 		return true, nil
 	}
 	s := shareOf(c.Tx.Share())
-	if need == 0 && s.noteQuiet(c.Tx) {
+	quiet := need == 0 && s.noteQuiet(c.Tx)
+	if quiet {
 		s.markLimit(false)
 		return true, nil
 	}

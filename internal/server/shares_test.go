@@ -377,6 +377,7 @@ func TestHigherMaxMemoryCostsNoDatabaseItsKeys(t *testing.T) {
 	flood(s.cache, 10)
 	expectError(t, s.rest.Do("CONFIG", "SET", "maxmemory", "200mb"), "ERR CONFIG SET failed (possibly related to "+
 		"argument 'maxmemory') - database 1 would hold more than its part of the tier")
+	expectError(t, s.rest.Do("CONFIG", "SET", "maxmemory", "200mb", "tier-max-size", "101mb"), "its part of the tier")
 	s.rest.MustDo("CONFIG", "SET", "maxmemory", "200mb", "database-maxmemory", "1 40mb")
 	if refusal := flood(s.cache, 15); refusal != "" || s.figure(1, "evicted_keys") > 0 {
 		t.Errorf("the cache gets %q or evicts, want it to keep all keys", refusal)

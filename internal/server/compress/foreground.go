@@ -118,10 +118,12 @@ func (c *Share) Shrink(tx *keyspace.Txn, caller memory.Caller, goal int64, maxTi
 // delegate is Shrink for a caller that cannot spare the time for a batch.
 func (c *Share) delegate() memory.Result {
 	r, now := &c.throttle, clock.Real.Mono()
-	if !r.benefit.good() && r.mayTry(now) {
+	hadCredit := r.benefit.good()
+	hasCredit := r.mayTry(now)
+	if hasCredit && !hadCredit {
 		r.pausedUntil.Store(now.Add(maxPause))
 	}
-	if r.benefit.good() {
+	if hasCredit {
 		c.wake.Raise()
 	}
 	return r.result(now)
